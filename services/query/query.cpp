@@ -10,7 +10,8 @@
 #include "services/query/part_decoder.hpp"
 #include "services/schemas/topic_columns.hpp"
 #include "services/sql/evaluator/similar_names.hpp"
-#include "services/sql/execution/finite_query.hpp"
+#include "services/sql/execution/row_mapper.hpp"
+#include "services/sql/operators/dataflow.hpp"
 #include "services/sql/planner/planner.hpp"
 #include "services/sql/values/comparison.hpp"
 
@@ -31,12 +32,18 @@ public:
       : supply_(supply), planned_(query), memory_(memory), plan_(*query.plan), hooks_(hooks),
         skips_bad_records_(skips_bad_records), decoding_(query.decoding, hooks.warn),
         query_(plan_, memory,
-               {hooks.emit,
-                [this](const std::string& topic, sql::record_origin at, const std::string& reason) {
-                  reject(sql::describe(topic, at), reason);
-                },
-                [this] { step(); }, make_part_decoder(decoding_),
-                [this](const sql::field& member) { return find_content(member); }}) {}
+               {.on_failure = [this](const sql::row_failure& failure, int64_t) { reject(failure); },
+                .on_work = [this] { step(); },
+                .warn = hooks.warn,
+                .decode = make_part_decoder(decoding_),
+                .read =
+                    [this](size_t source) {
+                      if (const auto outcome = read_source(source); !outcome)
+                        throw sql::query_failure{outcome.error()};
+                    },
+                .find_content = [this](size_t source,
+                                       const sql::field& member) { return find_content(source, member); }},
+               [&hooks](sql::values result, int64_t) { hooks.emit(std::move(result)); }) {}
 
   client::result<query_summary> run() {
     std::ranges::for_each(plan_.warnings, hooks_.warn);
@@ -47,11 +54,10 @@ public:
       if (std::ranges::any_of(linked.root->stand_ins,
                               [](const std::string& each) { return sql::normal_number(each) != each; }))
         decide_spellings(linked, nullptr);
-    for (auto source = plan_.sources.size(); source > 0; --source)
-      PESSOA_CHECK(read_source(source - 1));
-    query_.finish();
+    query_.step();
     if (const auto notice = plan_.zone.take_notice(plan_.wording)) hooks_.say(*notice);
-    summary_.tombstones = query_.skipped_tombstones();
+    for (size_t source = 0; source < plan_.sources.size(); ++source)
+      summary_.tombstones += query_.scan(source).skipped_tombstones();
     return summary_;
   }
 
@@ -65,22 +71,21 @@ private:
   }
 
   sql::member_content content_in(size_t source, const sql::field& member) {
-    const bool may_end_early = plan_.limit && !plan_.grouping && plan_.order.empty() && source == 0
-                               && !plan_.sources.front().is_table;
+    const bool may_end_early = plan_.sources[source].may_end_early;
     return ahead(source).content_of(member, may_end_early ? summary_.records + limited_look_ahead_records
                                                           : UINT64_MAX);
   }
 
-  // Of a member of the source that is being read, and of those with which it is matched.
-  sql::member_content find_content(const sql::field& member) {
-    const std::pair place{source_, plan_.sources[source_].slot_of(member).value_or(0)};
+  // Of a member, and of those with which it is matched.
+  sql::member_content find_content(size_t source, const sql::field& member) {
+    const std::pair place{source, plan_.sources[source].slot_of(member).value_or(0)};
     for (const auto& linked : planned_.plan->links)
       if (member.use.is_matched && std::ranges::count(linked.places, place) > 0) {
         if (!linked.root->has_numbers) decide_spellings(linked, &member);
         return linked.root->has_numbers == true ? sql::member_content::numbers_or_times
                                                 : sql::member_content::other;
       }
-    return content_in(source_, member);
+    return content_in(source, member);
   }
 
   // `padded`: the member that has a number with needless zeros; null if a constant has them.
@@ -116,37 +121,37 @@ private:
                  ", so their last zeros do not count; cast them with ::text if they do, or with ::numeric"));
   }
 
-  void check_names(bool has_read_all) {
-    for (const auto& each : query_.misspellings(source_))
-      if (has_read_all || !ahead(source_).has_member(each.slot))
-        throw fail_misspelling(plan_.sources[source_].topic, each);
+  void check_names(size_t source, bool has_read_all) {
+    for (const auto& each : query_.scan(source).reader().misspellings())
+      if (has_read_all || !ahead(source).has_member(each.slot))
+        throw fail_misspelling(plan_.sources[source].topic, each);
   }
 
   client::result<void> read_source(size_t source) {
     source_ = source;
     PESSOA_TRY(const auto reader, supply_.open(source));
-    auto add = [this, source](const client::received& record) {
-      if (query_.is_satisfied()) return;
+    auto& scan = query_.scan(source);
+    auto add = [this, &scan](const client::received& record) {
+      if (!scan.wants_records()) return;
       ++summary_.records;
       decoding_.await(record, [this] {
         check();
         return true;
       });
-      query_.add(source, record);
+      scan.add(record);
       step();
     };
-    while (!reader->is_done() && !query_.is_satisfied()) {
+    while (!reader->is_done() && scan.wants_records()) {
       PESSOA_CHECK(reader->read(add));
       if (reader->has_all_keys()) progress_[source] = reader->progress();
-      std::ranges::for_each(query_.take_warnings(source, false), hooks_.warn);
+      std::ranges::for_each(scan.reader().take_warnings(false), hooks_.warn);
       PESSOA_CHECK(hooks_.check(share_read()));
     }
     progress_[source].read = progress_[source].wanted;
-    check_names(reader->has_all_keys() && !query_.is_satisfied());
-    std::ranges::for_each(query_.take_warnings(source, true), hooks_.warn);
-    query_.end_source(source);
-    std::ranges::for_each(query_.take_warnings(source, true), hooks_.warn);
-    ahead_.erase(ahead_.lower_bound(source), ahead_.end());
+    check_names(source, reader->has_all_keys() && scan.wants_records());
+    std::ranges::for_each(scan.reader().take_warnings(true), hooks_.warn);
+    source_.reset();
+    ahead_.erase(source);
     return {};
   }
 
@@ -167,12 +172,13 @@ private:
     if (const auto checked = hooks_.check(share_read()); !checked) throw sql::query_failure{checked.error()};
   }
 
-  void reject(const std::string& place, const std::string& reason) {
+  void reject(const sql::row_failure& failure) {
+    if (!failure.is_record) throw sql::fail_result(failure.subject, sql::data_error{failure.reason});
     if (!skips_bad_records_) {
-      check_names(false); // a misspelt time makes every record bad
-      throw fail_record(place, reason, plan_.wording);
+      if (source_) check_names(*source_, false); // a misspelt time makes every record bad
+      throw fail_record(failure.subject, failure.reason, plan_.wording);
     }
-    if (++summary_.bad_records == 1) summary_.first_bad_record = place + ": " + reason;
+    if (++summary_.bad_records == 1) summary_.first_bad_record = failure.subject + ": " + failure.reason;
   }
 
   record_supply& supply_;
@@ -182,12 +188,12 @@ private:
   const query_hooks& hooks_;
   bool skips_bad_records_;
   uint64_t steps_ = 0;
-  size_t source_ = 0;                           // that is being read
+  std::optional<size_t> source_;                // that is being read
   std::vector<client::scan_progress> progress_; // by source
   std::map<size_t, look_ahead> ahead_;          // by source
   query_summary summary_;
   schemas::record_decoding decoding_;
-  sql::finite_query query_;
+  sql::dataflow query_;
 };
 
 client::result<client::topic_info> find_source_topic(const client::cluster& cluster,
@@ -224,14 +230,14 @@ client::result<void> add_description(const client::cluster& cluster, const std::
 client::result<planned_query> plan_query(const client::cluster& cluster, sql::statement parsed,
                                          const query_setup& setup) {
   planned_query out{{}, {}, setup.decoding};
-  sql::plan_options options{.zone = setup.zone, .rules = setup.rules, .wording = setup.wording};
+  sql::plan_options options{
+      .zone = setup.zone, .rules = setup.rules, .wording = setup.wording, .rows_max = setup.rows_max};
   std::map<std::string, client::topic_info> topics;
-  for (const auto& source : parsed.sources) {
-    if (topics.contains(source.topic)) continue;
-    PESSOA_TRY(auto topic, find_source_topic(cluster, source.topic));
+  for (const auto& name : sql::topics_of(parsed)) {
+    PESSOA_TRY(auto topic, find_source_topic(cluster, name));
     if (is_compacted(topic)) options.compacted.insert(topic.name);
     PESSOA_CHECK(add_description(cluster, topic.name, setup, options));
-    topics[source.topic] = std::move(topic);
+    topics[name] = std::move(topic);
   }
   if (!setup.is_continuous)
     options.now_micros = std::chrono::system_clock::now().time_since_epoch() / std::chrono::microseconds{1};

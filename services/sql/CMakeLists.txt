@@ -12,13 +12,41 @@ pessoa_library(pessoa_sql
     evaluator/patterns.cpp
     evaluator/text_functions.cpp
     evaluator/time_functions.cpp
-    execution/finite_query.cpp
     execution/group.cpp
-    execution/group_table.cpp
+    evaluator/sort_keys.cpp
+    execution/key_watch.cpp
+    planner/bind_sources.cpp
+    planner/bind_subqueries.cpp
+    planner/binder.cpp
+    planner/column_registry.cpp
+    planner/decorrelation.cpp
+    planner/group_binder.cpp
+    planner/join_conditions.cpp
+    planner/logical_plan.cpp
+    planner/name_scope.cpp
+    planner/pruning.cpp
+    planner/pushdown.cpp
+    planner/result_keys.cpp
+    planner/tree_compiler.cpp
+    planner/tree_expressions.cpp
+    planner/tree_planner.cpp
+    planner/windows.cpp
+    operators/changing_grouping.cpp
+    operators/clock_filter.cpp
+    operators/dataflow.cpp
+    operators/final_grouping.cpp
+    operators/grouping.cpp
+    operators/join.cpp
+    operators/key_index.cpp
+    operators/row_index.cpp
+    operators/row_operator.cpp
+    operators/scan.cpp
+    operators/stateless.cpp
+    operators/top.cpp
+    operators/view.cpp
     execution/memory_budget.cpp
     execution/result_grid.cpp
     execution/result_row.cpp
-    execution/result_sorter.cpp
     execution/row_mapper.cpp
     execution/row_reader.cpp
     execution/row_table.cpp

@@ -1,4 +1,4 @@
-pessoa_test(sql SOURCES text_test.cpp retraction_test.cpp LINK pessoa_sql)
+pessoa_test(sql SOURCES text_test.cpp retraction_test.cpp view_test.cpp LINK pessoa_sql)
 
 # The command on real nodes, and beside a real PostgreSQL.
 set(environment "PESSOA_BIN=$<TARGET_FILE:pessoa>"

@@ -1,7 +1,8 @@
 // Groups that take rows back, compared with a query that ends over the rows that are left.
-#include "services/sql/execution/finite_query.hpp"
 #include "services/sql/execution/result_row.hpp"
 #include "services/sql/execution/retractable_group.hpp"
+#include "services/sql/execution/row_mapper.hpp"
+#include "services/sql/operators/dataflow.hpp"
 #include "services/sql/parser/parser.hpp"
 #include "services/sql/planner/planner.hpp"
 #include "services/sql/values/comparison.hpp"
@@ -23,8 +24,9 @@ namespace {
 using texts = std::vector<std::string>;
 
 std::shared_ptr<const plan> plan_of(const std::string& select, bool ends = false) {
-  return make_plan(parse_statement(select).value(),
-                   {{"t", "u"}, {}, ends ? std::optional<int64_t>{0} : std::nullopt})
+  auto parsed = parse_statement(select).value();
+  if (!ends) parsed.target = "out";
+  return make_plan(std::move(parsed), {{"t", "u"}, {}, ends ? std::optional<int64_t>{0} : std::nullopt})
       .value();
 }
 
@@ -111,15 +113,19 @@ private:
 std::multiset<std::string> select_from(const plan& of, const texts& rows) {
   std::multiset<std::string> out;
   memory_budget memory{64 << 20, ""};
-  finite_query query{of,
-                     memory,
-                     {[&](values result) { out.insert(to_json_object(of, std::move(result))); },
-                      [](const std::string&, record_origin, const std::string& reason) { FAIL(reason); },
-                      [] {}}};
-  for (size_t i = 0; i < rows.size(); ++i)
-    query.add(0, record_of(std::to_string(i), rows[i]));
-  query.end_source(0);
-  query.finish();
+  std::optional<dataflow> query;
+  const auto read = [&](size_t source) {
+    for (size_t i = 0; i < rows.size(); ++i)
+      query->scan(source).add(record_of(std::to_string(i), rows[i]));
+  };
+  query.emplace(
+      of, memory,
+      operator_hooks{.on_failure = [](const row_failure& failure, int64_t) { FAIL(failure.reason); },
+                     .on_work = [] {},
+                     .warn = [](const std::string&) {},
+                     .read = read},
+      [&](values result, int64_t) { out.insert(to_json_object(of, std::move(result))); });
+  query->step();
   return out;
 }
 

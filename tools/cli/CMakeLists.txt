@@ -151,6 +151,7 @@ pessoa_library(pessoa_cli_sql PRECOMPILED pessoa_cli_headers
     sql/continuous.cpp
     sql/earlier_results.cpp
     sql/result_printer.cpp
+    sql/view_preview.cpp
   LINK pessoa_cli_streams pessoa_query)
 add_executable(pessoa-streams streams/main.cpp)
 target_link_libraries(pessoa-streams PRIVATE -Wl,--as-needed pessoa_cli_sql)

@@ -32,7 +32,10 @@ std::optional<sql::refusal> find_clause_for_queries(const sql::statement& of) {
                        : of.limit           ? &*of.limit
                        : of.offset          ? &*of.offset
                                             : nullptr;
-  if (ending == nullptr) return std::nullopt;
+  if (ending == nullptr) {
+    const auto found = sql::find_tree_construct(of);
+    return found ? std::optional{needs_query(found->position, "have " + found->name)} : std::nullopt;
+  }
   return sql::refusal{ending->position, "a connector never ends, so it has no ORDER BY, LIMIT or OFFSET",
                       "leave it out, or run the query with pessoa sql"};
 }

@@ -3,7 +3,9 @@
 #include "services/sql/evaluator/described_members.hpp"
 #include "services/sql/evaluator/integer_division.hpp"
 #include "services/sql/evaluator/operators.hpp"
+#include "services/sql/evaluator/text_functions.hpp"
 #include "services/sql/values/comparison.hpp"
+#include "services/sql/values/value_codec.hpp"
 
 #include <algorithm>
 #include <charconv>
@@ -12,7 +14,9 @@ namespace pessoa::sql {
 
 namespace {
 
-constexpr std::array<std::string_view, 5> aggregate_names{"count", "sum", "avg", "min", "max"};
+constexpr std::string_view aggregate_names[] = {"count",     "sum",       "avg",        "min",
+                                                "max",       "bool_and",  "bool_or",    "json_agg",
+                                                "jsonb_agg", "array_agg", "string_agg", any_value_name};
 constexpr size_t set_node_bytes = 80;
 
 void add_distinct(accumulator& state, const std::string& key) {
@@ -20,9 +24,13 @@ void add_distinct(accumulator& state, const std::string& key) {
     state.seen_bytes += set_node_bytes + heap_bytes(*at);
 }
 
+void add_input(accumulator& state, const std::string& input) {
+  state.seen_bytes += sizeof(std::string) + heap_bytes(state.inputs.emplace_back(input));
+}
+
 // Whether PostgreSQL would give one of our bigint expressions at most 32 bits. It sums those as bigint, and others as numeric.
 bool is_small_integer(const syntax& node) {
-  if (node.reads_record()) return false;
+  if (node.is_reference()) return false;
   if (node.of == syntax::kind::cast) return node.name != "int8";
   if (int32_t parsed = 0; node.of == syntax::kind::number)
     return std::from_chars(node.name.data(), node.name.data() + node.name.size(), parsed).ec == std::errc{};
@@ -39,22 +47,63 @@ bool is_aggregate(const syntax& node) {
   return node.of == syntax::kind::call && std::ranges::count(aggregate_names, node.name) > 0;
 }
 
+bool keeps_all_inputs(const syntax& call) {
+  return call.name.ends_with("_agg") || (call.is_distinct && (call.name == "sum" || call.name == "avg"));
+}
+
+aggregate::function aggregate::function_of(const std::string& name) {
+  using enum function;
+  constexpr function functions[std::size(aggregate_names)] = {count, sum,  avg,  min,  max,  min,
+                                                              max,   list, list, list, text, any};
+  return functions[std::ranges::find(aggregate_names, name) - std::begin(aggregate_names)];
+}
+
 aggregate::aggregate(const syntax& node, const expression_compiler& compiler, bool has_integer_sums)
-    : function_(
-        static_cast<function>(std::ranges::find(aggregate_names, node.name) - aggregate_names.begin())),
-      is_distinct_(node.is_distinct), zone_(compiler.zone()) {
-  const auto count = node.arguments.size() - (node.has_filter ? 1 : 0);
-  if (count > 1 || (count == 0 && function_ != function::count))
+    : function_(function_of(node.name)),
+      is_distinct_(node.is_distinct && function_ != function::min && function_ != function::max),
+      keeps_inputs_(keeps_all_inputs(node)), zone_(compiler.zone()) {
+  const auto count = node.argument_count();
+  if (function_ == function::text && count != 2)
+    throw refusal{node.position, "string_agg takes two arguments",
+                  "write string_agg(name, ', ' ORDER BY name)"};
+  if (function_ != function::text && (count > 1 || (count == 0 && function_ != function::count)))
     throw refusal{node.position, node.name + " takes one argument", "write " + node.name + "(amount)"};
-  if (is_distinct_ && function_ != function::count)
-    throw refusal{node.position, "only count has DISTINCT", "leave it out"};
   argument_ = count == 0 ? make_constant(type::boolean, true) : compiler.compile(node.arguments[0]);
+  if (node.name.starts_with("bool_")) argument_ = compiler.coerce(std::move(argument_), type::boolean);
+  if (function_ == function::text) {
+    argument_ = compiler.coerce(std::move(argument_), type::text);
+    separator_ = compiler.compile_as(node.arguments[1], type::text);
+  }
+  if (function_ == function::any) integer_bits_ = argument_.integer_bits;
+  if (function_ <= function::max && function_ != function::count)
+    compile_total(node, compiler, has_integer_sums);
+  if (argument_.of == type::literal) argument_.of = type::text;
+  if (function_ >= function::list) compile_order(node, compiler);
   if (is_distinct_) argument_ = as_key(std::move(argument_), zone_);
+  if (node.has_filter) filter_ = compiler.compile_as(node.arguments.back(), type::boolean);
+}
+
+// As in PostgreSQL, DISTINCT sorts.
+void aggregate::compile_order(const syntax& node, const expression_compiler& compiler) {
+  for (size_t i = 0; i < node.order.size(); ++i) {
+    const auto& key = node.arguments[node.argument_count() + i];
+    if (is_distinct_ && to_text(key) != to_text(node.arguments.front()))
+      throw refusal{key.position, "with DISTINCT, an aggregate is ordered only by its argument",
+                    "write " + node.name + "(DISTINCT x ORDER BY x), or leave out DISTINCT"};
+    input_order_.add(compiler.compile(key), node.order[i], zone_);
+  }
+  if (is_distinct_ && node.order.empty()
+      && (!argument_.described || family_of(argument_) != type_family::none))
+    input_order_.add(argument_, {}, zone_);
+}
+
+void aggregate::compile_total(const syntax& node, const expression_compiler& compiler,
+                              bool has_integer_sums) {
   const auto bits = integer_bits_of(argument_);
   if (function_ == function::min || function_ == function::max) {
     order_ = order_of(argument_, zone_);
     integer_bits_ = bits;
-  } else if (function_ != function::count) {
+  } else {
     argument_ = with_time_type(std::move(argument_), compiler);
     // PostgreSQL sums larger integers as numeric.
     if (function_ == function::sum && argument_.of != type::bigint && bits > 0 && bits <= 32)
@@ -64,21 +113,42 @@ aggregate::aggregate(const syntax& node, const expression_compiler& compiler, bo
                    && is_small_integer(node.arguments[0]);
   if ((function_ == function::sum || function_ == function::avg) && argument_.of != type::interval)
     argument_ = compiler.coerce(std::move(argument_), type::numeric);
-  else if (argument_.of == type::literal)
-    argument_.of = type::text;
-  if (node.has_filter) filter_ = compiler.compile_as(node.arguments.back(), type::boolean);
+}
+
+type aggregate::result_type() const {
+  if (function_ == function::list) return type::member;
+  return function_ == function::count || sums_integers_ ? type::bigint : argument_.of;
+}
+
+std::shared_ptr<const types::data_type> aggregate::described() const {
+  if (function_ != function::list || !argument_.described)
+    return passes_value_on() ? argument_.described : nullptr;
+  return std::make_shared<const types::data_type>(
+      types::data_type{.kind = types::data_kind::list, .parts = {{"", *argument_.described}}});
+}
+
+// The keys of its order, the value, and the separator before it.
+value aggregate::listed_input(const value& input, const row& in) const {
+  std::string order, out;
+  input_order_.append(order, in);
+  append_bytes(out, order);
+  append_value(out, input);
+  if (separator_) append_bytes(out, to_text(separator_->evaluate(in)));
+  return out;
 }
 
 value aggregate::input_of(const row& in) const {
   if (filter_ && !filter_->holds(in)) return {};
   auto input = argument_.evaluate(in);
-  if (is_null(input)) return input;
+  if (is_null(input) && function_ != function::list) return input;
+  if (keeps_inputs_) return listed_input(input, in);
   if (is_distinct_) {
     std::string key;
     append_group_key(key, input);
     return key;
   }
   if (function_ == function::count) return true;
+  if (function_ == function::any) return input;
   // A number with too many digits must fail here, where the record can still be skipped.
   if (std::holds_alternative<json_number>(input)) std::ignore = sort_key(input, zone_);
   return input;
@@ -86,6 +156,7 @@ value aggregate::input_of(const row& in) const {
 
 void aggregate::add(accumulator& state, const value& input) const {
   if (is_null(input)) return;
+  if (keeps_inputs_) return add_input(state, std::get<std::string>(input));
   if (is_distinct_) return add_distinct(state, std::get<std::string>(input));
   ++state.count;
   add_to_total(state, input);
@@ -94,12 +165,14 @@ void aggregate::add(accumulator& state, const value& input) const {
 void aggregate::merge(accumulator& state, const accumulator& other) const {
   for (const auto& key : other.seen)
     add_distinct(state, key);
+  for (const auto& each : other.inputs)
+    add_input(state, each);
   state.count += other.count;
   if (!is_null(other.total)) add_to_total(state, other.total);
 }
 
 void aggregate::add_to_total(accumulator& state, const value& input) const {
-  if (function_ == function::count) return;
+  if (function_ == function::count || (function_ == function::any && !is_null(state.total))) return;
   if (is_null(state.total) || function_ == function::min || function_ == function::max) {
     if (is_null(state.total) || is_better(input, state.total)) state.total = input;
   } else if (auto* sum = std::get_if<decimal>(&state.total)) {
@@ -122,7 +195,39 @@ value aggregate::sort_key_of(const value& member) const {
   return order_ ? order_->sort_key(member) : sort_key(member, zone_);
 }
 
+value aggregate::result_of_inputs(const std::vector<std::string>& inputs) const {
+  std::vector<std::pair<std::string_view, std::string_view>> ordered;
+  for (std::string_view each : inputs) {
+    const auto order = take_view(each);
+    ordered.emplace_back(order, each);
+  }
+  std::ranges::stable_sort(ordered, {}, [](const auto& each) { return each.first; });
+  accumulator total;
+  std::string text;
+  for (auto [order, rest] : ordered) {
+    const auto input = take_value(rest);
+    if (std::string key; is_distinct_) {
+      append_group_key(key, input);
+      if (!total.seen.insert(std::move(key)).second) continue;
+    }
+    const bool is_first = total.count++ == 0;
+    if (function_ == function::list)
+      append_json(text += is_first ? '[' : ',', input);
+    else if (function_ == function::text)
+      text.append(is_first ? "" : take_view(rest)).append(*text_in(input));
+    else
+      add_to_total(total, input);
+    check_text_size(text.size());
+  }
+  if (total.count == 0 || function_ < function::list) return result_of_total(total);
+  return function_ == function::list ? value{json_tree{std::move(text += ']')}} : value{std::move(text)};
+}
+
 value aggregate::result_of(const accumulator& state) const {
+  return keeps_inputs_ ? result_of_inputs(state.inputs) : result_of_total(state);
+}
+
+value aggregate::result_of_total(const accumulator& state) const {
   if (function_ == function::count) return state.count + std::ssize(state.seen);
   if (sums_integers_) return convert(state.total, type::bigint, zone_);
   if (function_ != function::avg || is_null(state.total)) return state.total;

@@ -292,18 +292,6 @@ type unify(expressions& alternatives, const expression_compiler& compiler) {
   return common;
 }
 
-// An expression that passes on one of the alternatives, which have one type. It lacks only its function.
-expression choice_among(expressions& alternatives, const expression_compiler& compiler,
-                        bool ordered = false) {
-  fit_time_constants(alternatives, compiler.zone());
-  expression out{.described = common_description(alternatives, ordered),
-                 .integer_bits = integer_bits_of(alternatives)};
-  out.of = unify(alternatives, compiler);
-  for (const auto& each : alternatives)
-    out.members.insert(out.members.end(), each.members.begin(), each.members.end());
-  return out;
-}
-
 // As in greatest(x, '8'), which compares as x > '8' does.
 bool are_members_and_numbers(const expressions& operands) {
   const auto has = [&](type wanted) { return std::ranges::count(operands, wanted, &expression::of) > 0; };
@@ -339,6 +327,16 @@ expression compile_case(const syntax& node, expressions arguments, const express
 }
 
 } // namespace
+
+expression choice_among(expressions& alternatives, const expression_compiler& compiler, bool ordered) {
+  fit_time_constants(alternatives, compiler.zone());
+  expression out{.described = common_description(alternatives, ordered),
+                 .integer_bits = integer_bits_of(alternatives)};
+  out.of = unify(alternatives, compiler);
+  for (const auto& each : alternatives)
+    out.members.insert(out.members.end(), each.members.begin(), each.members.end());
+  return out;
+}
 
 type comparison_type(const expression& a, const expression& b, bool orders, size_t position) {
   const auto common = common_type(a.of, b.of);

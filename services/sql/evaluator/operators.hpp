@@ -20,6 +20,9 @@ expression compile_extreme(const syntax& node, expressions arguments, const expr
 // The left side of USING after several sources: the member of whichever has it.
 expression compile_using(const syntax& node, expressions arguments, const expression_compiler& compiler);
 
+// An expression that passes on one of the alternatives, which it converts to one type. It lacks only its function.
+expression choice_among(expressions& alternatives, const expression_compiler& compiler, bool ordered = false);
+
 // Comes before the arguments of a call, whose errors would mislead if it is an aggregate that we lack.
 void check_function_exists(const syntax& call);
 

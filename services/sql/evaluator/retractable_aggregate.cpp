@@ -114,7 +114,8 @@ retractable_accumulator retractable_accumulator::take(std::string_view& in) {
 // -- inputs ---
 
 bool retractable_aggregate::finds_extreme() const {
-  return of_.function_ == aggregate::function::min || of_.function_ == aggregate::function::max;
+  using enum aggregate::function;
+  return of_.function_ == min || of_.function_ == max || of_.function_ == any;
 }
 
 std::string retractable_aggregate::key_prefix() const {
@@ -134,7 +135,9 @@ std::string retractable_aggregate::extreme_key(const value& input, std::string_v
   auto key = key_prefix();
   const auto begin = key.size();
   const bool is_max = of_.function_ == aggregate::function::max;
-  if (is_typed(of_.argument_.of))
+  if (of_.function_ == aggregate::function::any)
+    key += '\0';
+  else if (is_typed(of_.argument_.of))
     append_sortable(key, input);
   else if (of_.skips_empty_text() && is_empty_text(input))
     key += '\0';
@@ -147,8 +150,9 @@ std::string retractable_aggregate::extreme_key(const value& input, std::string_v
 }
 
 void retractable_aggregate::append_input(std::string& out, const value& input) const {
-  if (!of_.is_distinct_ && !finds_extreme()) return append_value(out, input);
+  if (!has_entries()) return append_value(out, input);
   if (is_null(input)) return append_bytes(out, {});
+  if (of_.keeps_inputs_) return append_bytes(out, key_prefix() + std::get<std::string>(input));
   if (of_.is_distinct_) return append_bytes(out, distinct_key(std::get<std::string>(input)));
   std::string encoded;
   append_value(encoded, input);
@@ -160,7 +164,7 @@ void retractable_aggregate::append_input(std::string& out, const value& input) c
 
 void retractable_aggregate::apply(retractable_accumulator& state, std::string_view& inputs, int64_t sign,
                                   value_entries& entries) const {
-  if (of_.is_distinct_ || finds_extreme()) {
+  if (has_entries()) {
     const auto key = take_view(inputs);
     if (key.empty()) return;
     if (finds_extreme()) return apply_to_extreme(state, key, take_view(inputs), sign, entries);
@@ -210,6 +214,15 @@ std::string retractable_aggregate::seek_extreme(std::string_view gone, value_ent
 accumulator retractable_aggregate::present(const retractable_accumulator& state,
                                            value_entries& entries) const {
   accumulator out{.count = state.count};
+  if (of_.keeps_inputs_) {
+    const auto prefix = key_prefix();
+    for (auto key = entries.first_key(prefix, {}); key; key = entries.first_key(prefix, *key + '\0')) {
+      auto count = entries.find(*key).value();
+      out.inputs.insert(out.inputs.end(), static_cast<size_t>(take_integer(count)),
+                        key->substr(prefix.size()));
+    }
+    return out;
+  }
   if (state.count == 0 || of_.function_ == aggregate::function::count) return out;
   out.total = finds_extreme()    ? value_at(entries, state.extreme)
               : sums_intervals() ? total_interval(state.sums)

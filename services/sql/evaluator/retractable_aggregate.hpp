@@ -1,6 +1,6 @@
 // An aggregate whose inputs can be taken back exactly, for continuous queries over tables.
 //
-// A sum keeps its inputs apart by scale. min, max and count(DISTINCT x) keep one entry for each value, outside the state of
+// A sum keeps its inputs apart by scale. min, max, DISTINCT and lists keep one entry for each value, outside the state of
 // their group. docs/internals/formats/streams.md has the bytes. Functions throw data_error.
 #pragma once
 
@@ -51,6 +51,7 @@ public:
 
 private:
   [[nodiscard]] bool finds_extreme() const;
+  [[nodiscard]] bool has_entries() const { return of_.is_distinct_ || of_.keeps_inputs_ || finds_extreme(); }
   [[nodiscard]] bool sums_intervals() const { return of_.argument_.of == type::interval; }
   [[nodiscard]] std::string key_prefix() const;
   [[nodiscard]] std::string distinct_key(const std::string& input) const;

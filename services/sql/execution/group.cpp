@@ -46,15 +46,15 @@ std::string group_key(const grouping_plan& of, const values& input) {
 
 int64_t time_ms_of(const values& group_input) { return std::get<int64_t>(group_input.back()); }
 
-void for_each_window(const plan& of, int64_t time_ms, const std::function<void(window_bounds)>& visit) {
-  const auto& window = *of.window();
+void for_each_window(const window_plan& window, const types::time_zone& zone, int64_t time_ms,
+                     const std::function<void(window_bounds)>& visit) {
   const bool counts_days = window.has_local_days;
   const int64_t unit_ms = counts_days ? types::ms_per_day : 1;
-  const auto at = counts_days ? types::day_of(of.zone, time_ms) : time_ms, size = window.size_ms / unit_ms,
+  const auto at = counts_days ? types::day_of(zone, time_ms) : time_ms, size = window.size_ms / unit_ms,
              advance = window.advance_ms / unit_ms;
   for (auto first = types::floor_div(at, advance) * advance; first + size > at; first -= advance)
     visit(counts_days
-              ? window_bounds{types::start_of_day(of.zone, first), types::start_of_day(of.zone, first + size)}
+              ? window_bounds{types::start_of_day(zone, first), types::start_of_day(zone, first + size)}
               : window_bounds{first, first + size});
 }
 

@@ -17,7 +17,8 @@ struct window_bounds {
 };
 
 // The windows that have the time. Requires: tumble or hop.
-void for_each_window(const plan& of, int64_t time_ms, const std::function<void(window_bounds)>& visit);
+void for_each_window(const window_plan& window, const types::time_zone& zone, int64_t time_ms,
+                     const std::function<void(window_bounds)>& visit);
 // The same bytes for the same window, in the order of their starts.
 void append_window_key(std::string& out, const window_plan& of, window_bounds window);
 

@@ -12,14 +12,10 @@ void check_utf8(const value& of, const std::string& name) {
 
 values make_result(const plan& of, const row& in) {
   values out;
-  out.reserve(of.columns.size() + of.order.size());
+  out.reserve(of.columns.size());
   size_t bytes = 0;
   for (const auto& each : of.columns) {
     check_utf8(out.emplace_back(each.value.evaluate(in)), each.is_star ? each.value.label : each.name);
-    check_text_size(bytes += heap_bytes(out.back()));
-  }
-  for (const auto& each : of.order) {
-    out.push_back(each.value.evaluate(in));
     check_text_size(bytes += heap_bytes(out.back()));
   }
   return out;

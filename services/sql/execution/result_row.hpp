@@ -1,4 +1,4 @@
-// A result: the values of the select list, with one JSON object for each star, and behind them the keys of ORDER BY.
+// A result: the values of the select list, with one JSON object for each star.
 #pragma once
 
 #include "services/sql/evaluator/json_paths.hpp"
@@ -6,7 +6,7 @@
 
 namespace pessoa::sql {
 
-// Throws data_error, also for text that is not UTF-8.
+// For a plan without a tree. Throws data_error, also for text that is not UTF-8.
 values make_result(const plan& of, const row& in);
 
 // With the members of each star in its place.

@@ -35,7 +35,7 @@ void make_group_items(const plan& of, const values& input,
     add(std::move(group), std::move(item));
   };
   if (grouping.window)
-    for_each_window(of, time_ms_of(input), std::cref(add_to));
+    for_each_window(*grouping.window, of.zone, time_ms_of(input), std::cref(add_to));
   else
     add_to({});
 }

@@ -32,6 +32,10 @@ query_failure fail_result(const std::string& subject, const data_error& cause) {
           "behind an aggregate or a join of streams"};
 }
 
+std::string warn_of_null_using(const std::string& joined) {
+  return "nothing matches " + joined + " so far: a member of its USING is NULL in all earlier topics";
+}
+
 void row_mapper::place(size_t source, const source_row* at) {
   row_[source] = at != nullptr ? at->columns.data() : nullptr;
   origins_[source] = at != nullptr ? std::optional{at->origin} : std::nullopt;
@@ -58,29 +62,22 @@ void row_mapper::map(const source_row& first, const item_sink& add) {
   origins_ = {};
   unmatched_source_.reset();
   place(0, &first);
-  // These still concern one record.
-  if (plan_.stream_join) {
-    event_time(plan_.stream_join->times[0], row_);
-    join_key(plan_.sources[1].probe_keys, row_);
-  }
   naming_records([&] { join_from(1, add); });
 }
 
 void row_mapper::watch_keys(const values& item) {
   const auto& grouping = plan_.grouping;
-  const auto keys = grouping ? grouping->keys.size() : std::min(plan_.columns.size(), item.size());
-  const auto columns = plan_.sources.empty() ? 0 : plan_.sources.front().fields.size();
+  const auto keys = grouping->keys.size(), columns = plan_.sources.front().fields.size();
   spellings_.resize(keys + columns);
   for (size_t i = 0; i < keys; ++i)
-    if (family_of(grouping ? grouping->keys[i] : plan_.columns[i].value) == type_family::none)
-      watch_key(spellings_[i], item[i]);
-  for (size_t i = 0; grouping && !plan_.matches_spellings() && i < keys; ++i)
+    if (family_of(grouping->keys[i]) == type_family::none) watch_key(spellings_[i], item[i]);
+  for (size_t i = 0; !plan_.matches_spellings() && i < keys; ++i)
     if (grouping->keys[i].of == type::member && family_of(grouping->keys[i]) == type_family::none
         && !respells_times(plan_))
       watch_time(spellings_[i], item[i]);
   // The input of count(DISTINCT x) is a key already, and no longer tells numbers from text.
   bool counts_distinct = false;
-  for (size_t i = 0; grouping && i < grouping->totals.size(); ++i)
+  for (size_t i = 0; i < grouping->totals.size(); ++i)
     counts_distinct |= grouping->totals[i].of.result_type() == type::bigint
                        && std::holds_alternative<std::string>(item[keys + i]);
   for (size_t i = 0; counts_distinct && i < columns; ++i)
@@ -89,18 +86,9 @@ void row_mapper::watch_keys(const values& item) {
       watch_key(spellings_[keys + i], row_[0][i]);
 }
 
-// "7.5" and "7.50" differ, and both equal 7.5. So no choice of groups agrees with =.
 void row_mapper::watch_key(key_spellings& seen, const value& key) {
-  seen.has_number = seen.has_number || std::holds_alternative<json_number>(key)
-                    || (std::holds_alternative<respelt_text>(key) && normal_number(*text_in(key)));
-  if (const auto* text = std::get_if<std::string>(&key);
-      text != nullptr && seen.padded_text.empty() && text->ends_with('0')
-      && text->find('.') != std::string::npos && types::split_number(*text))
-    seen.padded_text = describe(key);
-  if (seen.has_number && !seen.padded_text.empty() && !std::exchange(has_warned_, true))
-    warning_ = "a column has both numbers and text such as " + seen.padded_text
-               + ", which GROUP BY and DISTINCT count apart from the equal number; cast it with ::numeric to "
-                 "count them together";
+  if (auto warning = seen.numbers.check(key); warning && !std::exchange(has_warned_, true))
+    warning_ = std::move(warning);
 }
 
 // The first rules group times by their text. Those of one form and offset are equal only if their text is.
@@ -123,25 +111,18 @@ void row_mapper::join_from(size_t source, const item_sink& add) {
   if (source >= plan_.sources.size()) {
     if (!all_hold(plan_.where, row_)) return;
     auto item = make_item(plan_, row_);
-    if ((plan_.grouping || plan_.is_distinct) && !has_warned_) watch_keys(item);
+    if (plan_.grouping && !has_warned_) watch_keys(item);
     return add(std::move(item));
   }
   const auto& joined = plan_.sources[source];
   bool has_match = false;
   probed_ |= 1U << source;
-  if (auto first = join_key(joined.probe_keys, row_)) {
+  if (const auto key = join_key(joined.probe_keys, row_)) {
     settled_ |= 1U << source;
-    if (on_lookup_) on_lookup_(source, *first);
-    auto last = *first;
-    if (const auto& bound = plan_.stream_join) {
-      const auto time = event_time(bound->times[0], row_);
-      append_ordered(*first, time + bound->lower);
-      append_ordered(last, time + bound->upper);
-    }
+    if (on_lookup_) on_lookup_(source, *key);
     bool has_row = false;
-    joined_[source - 1]->visit_range(*first, last, [&](const source_row& candidate) {
+    joined_[source - 1]->visit_matches(*key, [&](const source_row& candidate) {
       has_row = true;
-      if (on_match_) on_match_();
       place(source, &candidate);
       if (!all_hold(joined.condition, row_)) return;
       has_match = true;
@@ -171,8 +152,7 @@ std::vector<std::string> row_mapper::take_warnings(bool at_end) {
   if (!at_end) return out;
   for (size_t i = 0; i < plan_.sources.size(); ++i)
     if (plan_.sources[i].guesses_probe && (probed_ & ~settled_ & 1U << i) != 0)
-      out.push_back("nothing matches " + plan_.sources[i].topic
-                    + " so far: a member of its USING is NULL in all earlier topics");
+      out.push_back(warn_of_null_using(plan_.sources[i].topic));
   settled_ |= probed_;
   return out;
 }

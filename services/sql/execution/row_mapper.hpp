@@ -1,6 +1,7 @@
-// Takes a row of the first source through the joins and WHERE. Queries that end and continuous ones share it.
+// Takes a row of the first source through the joins and WHERE. It serves the plans without a tree.
 #pragma once
 
+#include "services/sql/execution/key_watch.hpp"
 #include "services/sql/execution/row_table.hpp"
 
 #include <utility>
@@ -14,15 +15,15 @@ values make_item(const plan& of, const row& in);
 // For an error behind an aggregate or a join of streams, where no single record can be skipped.
 query_failure fail_result(const std::string& subject, const data_error& cause);
 
+std::string warn_of_null_using(const std::string& joined);
+
 class row_mapper {
 public:
   using item_sink = std::function<void(values)>;
   using lookup_sink = std::function<void(size_t source, const std::string& join_key)>;
 
-  // `joined` has an entry for each source behind the first. `on_match` is called before each row that a table offers,
-  // and may throw.
-  row_mapper(const plan& of, std::vector<const row_table*> joined, std::function<void()> on_match = {})
-      : plan_(of), joined_(std::move(joined)), on_match_(std::move(on_match)) {}
+  // `joined` has an entry for each source behind the first.
+  row_mapper(const plan& of, std::vector<const row_table*> joined) : plan_(of), joined_(std::move(joined)) {}
 
   // From now on it reports each key that it looks up in a joined table, with or without a match.
   void report_lookups(lookup_sink to) { on_lookup_ = std::move(to); }
@@ -43,9 +44,8 @@ public:
 
 private:
   struct key_spellings {
-    bool has_number = false;
-    std::string padded_text; // such as "7.50"
-    std::string time_form;   // of its first time
+    key_watch numbers;
+    std::string time_form; // of its first time
   };
 
   void watch_keys(const values& item);
@@ -58,7 +58,6 @@ private:
 
   const plan& plan_;
   std::vector<const row_table*> joined_;
-  std::function<void()> on_match_;
   lookup_sink on_lookup_;
   row row_{};
   std::array<std::optional<record_origin>, sources_max> origins_;

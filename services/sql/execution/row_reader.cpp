@@ -46,6 +46,8 @@ value metadata_of(const client::received& record, const record_parts& parts, con
   case field::origin::time:
     return record.timestamp_ms < 0 ? value{}
                                    : make_time(__int128_t{record.timestamp_ms} * types::micros_per_ms);
+  case field::origin::topic:
+    return std::string{record.topic};
   case field::origin::partition:
     return int64_t{record.partition};
   case field::origin::offset:
@@ -72,7 +74,7 @@ void refuse_repeated_row(const client::received& record, const source_plan& sour
 
 // A query that reads the header `op` has decided about updates and deletes.
 std::optional<version_watch> make_version_watch(const plan& of, const source_plan& source) {
-  if (of.ends || !of.grouping || !source.reads_changes) return std::nullopt;
+  if (!of.grouping || !source.reads_changes) return std::nullopt;
   for (const auto& each : source.fields)
     if (each.from == field::origin::header && each.path.front().name == "op") return std::nullopt;
   return version_watch{
@@ -110,8 +112,8 @@ std::string describe(const std::string& topic, record_origin of) {
 }
 
 row_reader::row_reader(const plan& of, size_t source, part_decoder decode, content_finder find_content)
-    : source_(of.sources[source]), index_(source), wording_(of.wording), decode_(std::move(decode)),
-      found_(source_.fields.size()), was_absent_(source_.fields.size()),
+    : source_(of.sources[source]), index_(place_in_row(source)), wording_(of.wording),
+      decode_(std::move(decode)), found_(source_.fields.size()), was_absent_(source_.fields.size()),
       refuses_repeats_(!source_.is_table && !of.only_lists), empty_cells_(source_, find_content),
       spellings_(of, source, std::move(find_content)), order_(of, source), misfits_(of, source),
       similar_(source_.fields.size()), hidden_members_(source_.hidden_members),

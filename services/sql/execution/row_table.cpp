@@ -1,39 +1,26 @@
 #include "services/sql/execution/row_table.hpp"
 
-#include "services/sql/values/comparison.hpp"
 #include "services/sql/values/value_codec.hpp"
 
 namespace pessoa::sql {
 
 row_table::row_table(const plan& of, size_t source, memory_budget& memory, bad_record_handler on_bad_record,
-                     part_decoder decode, content_finder find_content)
-    : plan_(of), source_(of.sources[source]), reader_(of, source, std::move(decode), std::move(find_content)),
-      memory_(memory.open((source_.is_table ? "the table " : "the joined stream ") + source_.topic,
-                          "select fewer of its columns")),
+                     part_decoder decode)
+    : source_(of.sources[source]), reader_(of, source, std::move(decode)),
+      memory_(memory.open("the table " + source_.topic, "select fewer of its columns")),
       on_bad_record_(std::move(on_bad_record)) {}
 
 void row_table::apply(const client::received& record) {
-  if (source_.is_table && !record.key)
+  if (!record.key)
     return on_bad_record_(source_.topic, {record.partition, record.offset},
                           "it has no key, which a table's row needs");
-  std::string key{source_.is_table ? *record.key : ""};
-  if (!source_.is_table) {
-    append_integer(key, record.partition);
-    append_ordered(key, record.offset);
-  }
-  const auto at = entries_.try_emplace(std::move(key), entry{.indexed = index_.end()}).first;
+  const auto at = entries_.try_emplace(std::string{*record.key}, entry{.indexed = index_.end()}).first;
   auto& held = at->second;
   held.places.add(record.partition, record.value.has_value());
   if (held.places.is_split())
     throw query_failure{
         client::split_key_error(client::key_scope::of_table(source_.topic), record.key, held.places)};
   on_change_ ? fill_and_report(held, record) : fill(held, record);
-  if (!source_.is_table && held.is != entry::state::live) {
-    const auto dropped = std::move(held);
-    entries_.erase(at);
-    if (dropped.is == entry::state::bad) on_bad_record_(source_.topic, dropped.origin, dropped.bytes);
-    return;
-  }
   if (held.is != entry::state::live && !std::exchange(held.awaits_settling, true)) unsettled_.push_back(at);
   auto bytes = tree_node_bytes + sizeof(entries::value_type) + heap_bytes(at->first) + heap_bytes(held.bytes);
   if (held.indexed != index_.end())
@@ -49,14 +36,9 @@ void row_table::fill(entry& into, const client::received& record) {
   if (!record.value && record.key) reader_.note_deleted_row(*record.key);
   try {
     if (!record.value || !reader_.read(record, scratch_)) return;
-    if (const auto in = reader_.alone(scratch_); !source_.keys.empty()) {
-      const auto time =
-          plan_.stream_join ? std::optional{event_time(plan_.stream_join->times[1], in)} : std::nullopt;
-      auto key = join_key(source_.keys, in);
-      if (!key) return;
-      if (time) append_ordered(*key, *time);
-      into.indexed = index_.emplace(*key, &into);
-    }
+    const auto key = join_key(source_.keys, reader_.alone(scratch_));
+    if (!key) return;
+    into.indexed = index_.emplace(*key, &into);
     buffer_.clear();
     append_values(buffer_, scratch_.columns);
     into.bytes = std::string{buffer_};
@@ -106,21 +88,12 @@ void row_table::decode(const entry& from, source_row& out) {
   out.origin = from.origin;
 }
 
-void row_table::visit_range(const std::string& first, const std::string& last,
-                            const std::function<void(const source_row&)>& visit) const {
+void row_table::visit_matches(const std::string& join_key,
+                              const std::function<void(const source_row&)>& visit) const {
   source_row found;
-  for (auto at = index_.lower_bound(first); at != index_.end() && at->first <= last; ++at) {
+  for (auto [at, end] = index_.equal_range(join_key); at != end; ++at) {
     decode(*at->second, found);
     visit(found);
-  }
-}
-
-void row_table::visit_all(const std::function<bool(const source_row&)>& visit) const {
-  source_row found;
-  for (const auto& [key, held] : entries_) {
-    if (held.is != entry::state::live) continue;
-    decode(held, found);
-    if (!visit(found)) return;
   }
 }
 

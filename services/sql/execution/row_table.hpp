@@ -1,5 +1,5 @@
-// The rows of one source in memory, with only the columns in use, and indexed by its join's keys. Of a table it has the
-// latest row of each key; of a stream, all rows.
+// A joined table in memory, for a plan without a tree: the latest row of each key, with only the columns in use, and indexed
+// by its join's keys.
 //
 // A table's record is bad only while it is the latest of its key, so that results do not depend on compaction.
 #pragma once
@@ -19,27 +19,23 @@ class row_table {
 public:
   // `of` and `memory` outlive it.
   row_table(const plan& of, size_t source, memory_budget& memory, bad_record_handler on_bad_record,
-            part_decoder decode = {}, content_finder find_content = {});
+            part_decoder decode = {});
   row_table(const row_table&) = delete;
   row_table& operator=(const row_table&) = delete;
 
-  // From now on it reports the old and the new join key of each row whose columns change. Requires: a joined table.
+  // From now on it reports the old and the new join key of each row whose columns change.
   void report_changes(std::function<void(const std::string& join_key)> to) { on_change_ = std::move(to); }
   // The keys whose latest record is bad. Requires: it reports changes.
   [[nodiscard]] uint64_t bad_rows() const { return bad_rows_; }
   // Forgets all rows, and reports none of them.
   void clear();
 
-  // Throws query_failure, also for a key in two partitions. Requires: a stream's record has a value.
+  // Throws query_failure, also for a key in two partitions.
   void apply(const client::received& record);
   // For a moment at which all partitions are read to their ends: reports the bad records, and forgets deleted keys.
   void settle();
 
-  // The rows whose index key lies in [first, last]. That is their join key, and in a join of streams their time behind it.
-  void visit_range(const std::string& first, const std::string& last,
-                   const std::function<void(const source_row&)>& visit) const;
-  // In the order of their keys, until `visit` returns false.
-  void visit_all(const std::function<bool(const source_row&)>& visit) const;
+  void visit_matches(const std::string& join_key, const std::function<void(const source_row&)>& visit) const;
 
   std::vector<std::string> take_warnings(bool at_end) { return reader_.take_warnings(at_end); }
   [[nodiscard]] const row_reader& reader() const { return reader_; }
@@ -63,7 +59,6 @@ private:
   void fill_and_report(entry& into, const client::received& record);
   static void decode(const entry& from, source_row& out);
 
-  const plan& plan_;
   const source_plan& source_;
   row_reader reader_;
   memory_budget::account& memory_;

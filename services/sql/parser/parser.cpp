@@ -11,8 +11,10 @@
 #include <pg_query.h>
 #include <pg_query/pg_query.pb-c.h>
 
+#include <functional>
 #include <map>
 #include <memory>
+#include <ranges>
 #include <span>
 
 namespace pessoa::sql {
@@ -62,7 +64,10 @@ syntax negated_if(bool negates, syntax condition) {
 
 class expression_translator {
 public:
-  explicit expression_translator(const statement_text& text) : text_(text) {}
+  using subquery_translator = std::function<syntax(const PgQuery__SubLink&)>;
+
+  expression_translator(const statement_text& text, subquery_translator translate_subquery)
+      : text_(text), translate_subquery_(std::move(translate_subquery)) {}
 
   // `near` is the position for a node that has none.
   syntax translate(const pg_node* node, int32_t near) const {
@@ -94,6 +99,8 @@ public:
       return translate(*node->type_cast);
     case PG_QUERY__NODE__NODE_SQLVALUE_FUNCTION:
       return translate(*node->sqlvalue_function);
+    case PG_QUERY__NODE__NODE_SUB_LINK:
+      return translate_subquery_(*node->sub_link);
     default:
       refuse_node(node, near);
     }
@@ -106,11 +113,20 @@ public:
     return out;
   }
 
+  order_item translate_order(const PgQuery__SortBy& item, int32_t near) const {
+    if (item.sortby_dir == PG_QUERY__SORT_BY_DIR__SORTBY_USING)
+      throw refusal{text_.find("using", position_of(near)), "ORDER BY USING is not supported",
+                    "use ASC or DESC"};
+    const bool descends = item.sortby_dir == PG_QUERY__SORT_BY_DIR__SORTBY_DESC;
+    return {translate(item.node, near),
+            {descends, item.sortby_nulls == PG_QUERY__SORT_BY_NULLS__SORTBY_NULLS_DEFAULT
+                           ? descends
+                           : item.sortby_nulls == PG_QUERY__SORT_BY_NULLS__SORTBY_NULLS_FIRST}};
+  }
+
 private:
   [[noreturn]] static void refuse_node(const pg_node* node, int32_t near) {
     switch (node->node_case) {
-    case PG_QUERY__NODE__NODE_SUB_LINK:
-      refuse_for_duckdb(node->sub_link->location, "subqueries are not supported");
     case PG_QUERY__NODE__NODE_ROW_EXPR:
       refuse(node->row_expr->location, "rows in parentheses are not supported",
              "name the columns one by one");
@@ -271,11 +287,9 @@ private:
   syntax translate(const PgQuery__FuncCall& node) const {
     const pg_list names{node.funcname, node.n_funcname};
     syntax out{call, dotted_name(names), {}, position_of(node.location)};
-    if (node.over != nullptr)
-      refuse_for_duckdb(node.location, "OVER is not supported",
-                        "aggregate with GROUP BY, also by tumble(at, '1 minute')");
-    if (node.n_agg_order > 0 || node.agg_within_group != 0 || node.func_variadic != 0)
-      refuse_for_duckdb(node.location, "ORDER BY, WITHIN GROUP and VARIADIC are not supported in a call",
+    if (node.over != nullptr) return with_over(std::move(out), node);
+    if (node.agg_within_group != 0 || node.func_variadic != 0)
+      refuse_for_duckdb(node.location, "WITHIN GROUP and VARIADIC are not supported",
                         "aggregate with count, sum, avg, min or max");
     if (out.name == "count" ? (node.agg_star != 0) == (node.n_args > 0) : node.agg_star != 0)
       refuse(node.location, "only count(*) takes a star, and it needs one or a value",
@@ -290,10 +304,35 @@ private:
                "write hop(at, '5 minutes', every => '1 minute')");
       out.arguments.push_back(translate(is_advance ? each->named_arg_expr->arg : each, node.location));
     }
+    add_order(out, {node.agg_order, node.n_agg_order});
     out.is_distinct = node.agg_distinct != 0;
     out.has_filter = node.agg_filter != nullptr;
     if (out.has_filter) out.arguments.push_back(translate(node.agg_filter, node.location));
     return name_in(names.back()) == "header" ? as_header(out, names.first(names.size() - 1)) : out;
+  }
+
+  void add_order(syntax& called, pg_list items) const {
+    for (const auto* each : items) {
+      auto [key, order] = translate_order(*each->sort_by, static_cast<int32_t>(called.position));
+      called.arguments.push_back(std::move(key));
+      called.order.push_back(order);
+    }
+  }
+
+  // A frame does not affect the ranking functions.
+  syntax with_over(syntax called, const PgQuery__FuncCall& node) const {
+    const auto& over = *node.over;
+    if (called.name != "row_number" && called.name != "rank" && called.name != "dense_rank")
+      refuse_for_duckdb(node.location, "OVER is supported only for row_number, rank and dense_rank",
+                        "aggregate with GROUP BY, also by tumble(at, '1 minute'), or in a subquery");
+    if (node.n_args > 0 || node.agg_star != 0 || node.agg_filter != nullptr || *over.name != '\0'
+        || *over.refname != '\0')
+      refuse(node.location, called.name + " takes no arguments, and no named window",
+             "write " + called.name + "() OVER (PARTITION BY shop ORDER BY amount DESC)");
+    called.has_over = true;
+    called.arguments = translate_all({over.partition_clause, over.n_partition_clause}, node.location);
+    add_order(called, {over.order_clause, over.n_order_clause});
+    return called;
   }
 
   syntax as_header(const syntax& called, pg_list qualifiers) const {
@@ -349,12 +388,14 @@ private:
   }
 
   const statement_text& text_;
+  subquery_translator translate_subquery_;
 };
 
 class statement_translator {
 public:
   statement_translator(const statement_text& text, statement& out)
-      : text_(text), expressions_(text), out_(out) {}
+      : text_(text), expressions_(text, [this](const PgQuery__SubLink& node) { return translate(node); }),
+        out_(out) {}
 
   void translate(const PgQuery__ParseResult& tree, const types::time_zone& zone) {
     if (tree.n_stmts == 0) refuse(0, "the statement is empty", joined("write one such as: ", example));
@@ -364,13 +405,19 @@ public:
     if (node->node_case == PG_QUERY__NODE__NODE_INSERT_STMT) return translate(*node->insert_stmt);
     if (node->node_case == PG_QUERY__NODE__NODE_SELECT_STMT) {
       if (out_.hidden_bytes == 0) out_.duckdb_command = make_duckdb_command(text_, zone);
-      return translate(*node->select_stmt);
+      return translate(*node->select_stmt, out_);
     }
     refuse(0, "only SELECT and INSERT INTO ... SELECT are supported",
            joined("topics need no declaration: list them with 'pessoa topic list', and write: ", example));
   }
 
 private:
+  // A name of WITH.
+  struct definition {
+    std::string name;
+    source_syntax source;
+  };
+
   void refuse_if(bool is_present, const char* keyword, const char* clause, const std::string& remedy,
                  bool suits_duckdb = false) const {
     if (is_present)
@@ -378,7 +425,7 @@ private:
   }
 
   void translate(const PgQuery__InsertStmt& node) {
-    refuse_if(node.with_clause != nullptr, "with", "WITH", {}, true);
+    define(node.with_clause);
     refuse_if(node.on_conflict_clause != nullptr, "conflict", "ON CONFLICT", "leave it out");
     refuse_if(node.n_returning_list > 0, "returning", "RETURNING", "leave it out, and read the topic");
     refuse_if(node.override != PG_QUERY__OVERRIDING_KIND__OVERRIDING_NOT_SET, "overriding", "OVERRIDING",
@@ -386,7 +433,7 @@ private:
     refuse_if(node.relation->alias != nullptr, "as", "an alias of the target", "leave it out");
     refuse_if(node.select_stmt == nullptr, "values", "VALUES", "write records with 'pessoa produce'");
     out_.target = topic_of(*node.relation);
-    translate(*node.select_stmt->select_stmt);
+    translate(*node.select_stmt->select_stmt, out_);
     for (size_t i = 0; i < node.n_cols; ++i) {
       const auto& column = *node.cols[i]->res_target;
       if (column.n_indirection > 0 || node.n_cols != out_.select.size() || out_.select[i].value.of == star)
@@ -398,116 +445,238 @@ private:
   }
 
   void refuse_other_clauses(const PgQuery__SelectStmt& node) const {
-    refuse_if(node.with_clause != nullptr, "with", "WITH", {}, true);
-    refuse_if(node.op == PG_QUERY__SET_OPERATION__SETOP_UNION, "union", "UNION", "run a query for each part",
-              true);
-    refuse_if(node.op != PG_QUERY__SET_OPERATION__SETOP_NONE,
+    refuse_if(node.op != PG_QUERY__SET_OPERATION__SETOP_NONE
+                  && node.op != PG_QUERY__SET_OPERATION__SETOP_UNION,
               node.op == PG_QUERY__SET_OPERATION__SETOP_EXCEPT ? "except" : "intersect",
-              "INTERSECT or EXCEPT", "use a join", true);
+              "INTERSECT or EXCEPT", "use IN, EXISTS or NOT EXISTS", true);
     refuse_if(node.n_values_lists > 0, "values", "VALUES", "write records with 'pessoa produce'");
     refuse_if(node.into_clause != nullptr, "into", "SELECT INTO", "write INSERT INTO topic SELECT ...");
-    refuse_if(node.n_distinct_clause > 0
-                  && node.distinct_clause[0]->node_case != PG_QUERY__NODE__NODE__NOT_SET,
-              "distinct", "DISTINCT ON", "use GROUP BY, or latest(topic) for the newest value of each key");
     refuse_if(node.group_distinct != 0, "group", "GROUP BY DISTINCT", "leave out DISTINCT");
-    refuse_if(node.n_window_clause > 0, "window", "WINDOW", "write GROUP BY tumble(at, '1 minute')", true);
+    refuse_if(node.n_window_clause > 0, "window", "WINDOW", "write the window out behind each OVER", true);
     refuse_if(node.limit_option == PG_QUERY__LIMIT_OPTION__LIMIT_OPTION_WITH_TIES, "ties", "WITH TIES",
               "use LIMIT");
     refuse_if(node.n_locking_clause > 0, "for", "locking", "leave out FOR UPDATE or FOR SHARE");
   }
 
-  void translate(const PgQuery__SelectStmt& node) {
-    refuse_other_clauses(node);
-    out_.is_distinct = node.n_distinct_clause > 0;
-    for (const auto* each : pg_list{node.target_list, node.n_target_list}) {
-      const auto& item = *each->res_target;
-      auto& added = out_.select.emplace_back(select_item{expressions_.translate(item.val, item.location)});
-      if (*item.name != '\0') added.alias = text_.alias_spelling(item.name, position_of(item.location));
+  void define(const PgQuery__WithClause* clause) {
+    if (clause == nullptr) return;
+    refuse_if(clause->recursive != 0, "recursive", "WITH RECURSIVE",
+              "join the table with itself once for each level", true);
+    const auto first = std::ssize(definitions_);
+    for (const auto* each : pg_list{clause->ctes, clause->n_ctes}) {
+      const auto& defined = *each->common_table_expr;
+      if (defined.ctequery->node_case != PG_QUERY__NODE__NODE_SELECT_STMT)
+        refuse(defined.location, "WITH takes only SELECT", "write WITH name AS (SELECT ...)");
+      if (std::ranges::contains(definitions_ | std::views::drop(first), defined.ctename, &definition::name))
+        refuse(defined.location, joined("WITH defines ", defined.ctename, " twice"), "choose another name");
+      auto source = source_of(*defined.ctequery->select_stmt);
+      source.alias = defined.ctename;
+      source.column_names = spell_names({defined.aliascolnames, defined.n_aliascolnames},
+                                        text_.find("(", position_of(defined.location)));
+      definitions_.push_back({defined.ctename, std::move(source)});
     }
-    for (const auto* each : pg_list{node.from_clause, node.n_from_clause}) {
-      const auto first = out_.sources.size();
-      add_sources(each);
-      out_.sources[first].follows_comma = first > 0;
-    }
-    if (out_.sources.size() > sources_max)
-      throw refusal{out_.sources[sources_max].position,
-                    joined("a query reads at most ", sources_max, " topics"),
-                    {},
-                    true};
-    out_.where = translate_clause(node.where_clause, "where");
-    for (const auto* each : pg_list{node.group_clause, node.n_group_clause})
-      out_.group_by.push_back(*translate_clause(each, "group"));
-    out_.having = translate_clause(node.having_clause, "having");
-    for (const auto* each : pg_list{node.sort_clause, node.n_sort_clause}) {
-      const auto& item = *each->sort_by;
-      refuse_if(item.sortby_dir == PG_QUERY__SORT_BY_DIR__SORTBY_USING, "using", "ORDER BY USING",
-                "use ASC or DESC");
-      const bool descends = item.sortby_dir == PG_QUERY__SORT_BY_DIR__SORTBY_DESC;
-      out_.order_by.push_back({*translate_clause(item.node, "order"), descends,
-                               item.sortby_nulls == PG_QUERY__SORT_BY_NULLS__SORTBY_NULLS_DEFAULT
-                                   ? descends
-                                   : item.sortby_nulls == PG_QUERY__SORT_BY_NULLS__SORTBY_NULLS_FIRST});
-    }
-    out_.limit = translate_clause(node.limit_count, "limit");
-    out_.offset = translate_clause(node.limit_offset, "offset");
   }
 
-  std::optional<syntax> translate_clause(const pg_node* node, const char* keyword) const {
-    if (node == nullptr) return std::nullopt;
-    return expressions_.translate(node, static_cast<int32_t>(text_.find(keyword)));
-  }
-
-  void add_sources(const pg_node* node) {
-    if (node->node_case != PG_QUERY__NODE__NODE_JOIN_EXPR) return out_.sources.push_back(source_of(node));
-    const auto& join = *node->join_expr;
-    add_sources(join.larg);
-    auto right = source_of(join.rarg);
-    right.is_left_join = join.jointype == PG_QUERY__JOIN_TYPE__JOIN_LEFT;
-    if (!right.is_left_join && join.jointype != PG_QUERY__JOIN_TYPE__JOIN_INNER)
-      throw refusal{right.position, "a join is inner or left",
-                    "exchange the two topics, and write LEFT JOIN"};
-    if ((join.quals == nullptr && join.n_using_clause == 0) || join.alias != nullptr
-        || join.join_using_alias != nullptr)
-      throw refusal{right.position, "a join needs ON or USING, and has no alias of its own",
-                    "write FROM orders o JOIN customers c ON c.id = o.customer"};
-    auto cursor = text_.find("using", right.position);
-    for (const auto* each : pg_list{join.using_clause, join.n_using_clause})
-      right.using_names.push_back(text_.spelling(name_in(each), cursor));
-    if (join.quals != nullptr)
-      right.condition = expressions_.translate(join.quals, static_cast<int32_t>(right.position));
-    out_.sources.push_back(std::move(right));
-  }
-
-  source_syntax source_of(const pg_node* node) const {
-    source_syntax out;
-    const PgQuery__Alias* alias = nullptr;
-    if (node->node_case == PG_QUERY__NODE__NODE_RANGE_VAR) {
-      out = {.topic = topic_of(*node->range_var), .position = position_of(node->range_var->location)};
-      alias = node->range_var->alias;
-    } else if (node->node_case == PG_QUERY__NODE__NODE_RANGE_FUNCTION) {
-      out = source_of(*node->range_function);
-      alias = node->range_function->alias;
-    } else {
-      throw refusal{text_.find("from"),
-                    "FROM takes topics, without subqueries, and joins them from left to right",
-                    {},
-                    true};
-    }
-    if (alias == nullptr) return out;
-    if (alias->n_colnames > 0)
-      throw refusal{out.position, "an alias cannot rename columns", "rename them in the select list with AS"};
-    out.alias = alias->aliasname;
+  std::shared_ptr<const query_syntax> query_of(const PgQuery__SelectStmt& node) {
+    auto out = std::make_shared<query_syntax>();
+    translate(node, *out);
     return out;
   }
 
+  void translate(const PgQuery__SelectStmt& node, query_syntax& out) {
+    refuse_other_clauses(node);
+    const auto outer_definitions = definitions_.size();
+    define(node.with_clause);
+    if (node.op == PG_QUERY__SET_OPERATION__SETOP_UNION)
+      translate_union(node, out);
+    else
+      translate_select(node, out);
+    for (const auto* each : pg_list{node.sort_clause, node.n_sort_clause})
+      out.order_by.push_back(expressions_.translate_order(
+          *each->sort_by, static_cast<int32_t>(text_.find("order", out.position))));
+    out.limit = translate_clause(node.limit_count, "limit", out.position);
+    out.offset = translate_clause(node.limit_offset, "offset", out.position);
+    definitions_.resize(outer_definitions);
+  }
+
+  // As SELECT [DISTINCT] * FROM (a UNION ALL b).
+  void translate_union(const PgQuery__SelectStmt& node, query_syntax& out) {
+    auto all = std::make_shared<query_syntax>();
+    add_branch(*node.larg, node.all != 0, *all);
+    add_branch(*node.rarg, node.all != 0, *all);
+    out.position = all->position = all->branches.front()->position;
+    out.is_distinct = node.all == 0;
+    out.select.push_back({{.of = star, .position = out.position}});
+    out.sources.push_back({.alias = "", .position = out.position, .query = all, .visible_depth = depth_});
+  }
+
+  void add_branch(const PgQuery__SelectStmt& node, bool keeps_duplicates, query_syntax& out) {
+    const bool is_bare_union = node.op == PG_QUERY__SET_OPERATION__SETOP_UNION && node.with_clause == nullptr
+                               && node.n_sort_clause == 0 && node.limit_count == nullptr
+                               && node.limit_offset == nullptr && node.n_locking_clause == 0;
+    if (!is_bare_union || (keeps_duplicates && node.all == 0)) return out.branches.push_back(query_of(node));
+    add_branch(*node.larg, keeps_duplicates, out);
+    add_branch(*node.rarg, keeps_duplicates, out);
+  }
+
+  void translate_select(const PgQuery__SelectStmt& node, query_syntax& out) {
+    for (const auto* each : pg_list{node.target_list, node.n_target_list}) {
+      const auto& item = *each->res_target;
+      if (out.select.empty()) out.position = position_of(item.location);
+      auto& added = out.select.emplace_back(select_item{expressions_.translate(item.val, item.location)});
+      if (*item.name != '\0') added.alias = text_.alias_spelling(item.name, position_of(item.location));
+    }
+    for (const auto* each : pg_list{node.distinct_clause, node.n_distinct_clause})
+      if (each->node_case == PG_QUERY__NODE__NODE__NOT_SET)
+        out.is_distinct = true;
+      else
+        out.distinct_on.push_back(*translate_clause(each, "distinct", 0));
+    for (const auto* each : pg_list{node.from_clause, node.n_from_clause}) {
+      const auto first = out.sources.size();
+      add_sources(each, out.sources);
+      out.sources[first].follows_comma = first > 0;
+    }
+    out.where = translate_clause(node.where_clause, "where", out.position);
+    for (const auto* each : pg_list{node.group_clause, node.n_group_clause})
+      out.group_by.push_back(*translate_clause(each, "group", out.position));
+    out.having = translate_clause(node.having_clause, "having", out.position);
+  }
+
+  std::optional<syntax> translate_clause(const pg_node* node, const char* keyword, size_t from) const {
+    if (node == nullptr) return std::nullopt;
+    return expressions_.translate(node, static_cast<int32_t>(text_.find(keyword, from)));
+  }
+
+  syntax translate(const PgQuery__SubLink& node) {
+    // x < ALL (...) holds unless x >= ANY (...) does.
+    static const std::map<std::string, std::string> opposites{{"=", "<>"}, {"<>", "="}, {"<", ">="},
+                                                              {">=", "<"}, {">", "<="}, {"<=", ">"}};
+    syntax out{subquery, "scalar", {}, position_of(node.location)};
+    const bool is_all = node.sub_link_type == PG_QUERY__SUB_LINK_TYPE__ALL_SUBLINK;
+    if (node.sub_link_type == PG_QUERY__SUB_LINK_TYPE__EXISTS_SUBLINK) {
+      out.name = "exists";
+    } else if (is_all || node.sub_link_type == PG_QUERY__SUB_LINK_TYPE__ANY_SUBLINK) {
+      out.name = node.n_oper_name == 0 ? "=" : dotted_name({node.oper_name, node.n_oper_name});
+      const bool is_row = node.testexpr->node_case == PG_QUERY__NODE__NODE_ROW_EXPR;
+      if (!opposites.contains(out.name) || (is_row && out.name != (is_all ? "<>" : "=")))
+        refuse(node.location, "this comparison with a subquery is not supported",
+               "write x > ALL (SELECT ...), (a, b) IN (SELECT ...), or use EXISTS");
+      if (is_all) out.name = opposites.at(out.name);
+      out.arguments = expressions_.translate_all(
+          is_row ? pg_list{node.testexpr->row_expr->args, node.testexpr->row_expr->n_args}
+                 : pg_list{&node.testexpr, 1},
+          node.location);
+    } else if (node.sub_link_type != PG_QUERY__SUB_LINK_TYPE__EXPR_SUBLINK) {
+      refuse(node.location, "ARRAY of a subquery is not supported", "write (SELECT array_agg(x) FROM ...)");
+    }
+    ++depth_;
+    out.query = query_of(*node.subselect->select_stmt);
+    --depth_;
+    return negated_if(is_all, std::move(out));
+  }
+
+  std::vector<std::string> spell_names(pg_list names, size_t cursor) const {
+    std::vector<std::string> out;
+    for (const auto* each : names)
+      out.push_back(text_.spelling(name_in(each), cursor));
+    return out;
+  }
+
+  static join_kind kind_of(const PgQuery__JoinExpr& join) {
+    switch (join.jointype) {
+    case PG_QUERY__JOIN_TYPE__JOIN_LEFT:
+      return join_kind::left;
+    case PG_QUERY__JOIN_TYPE__JOIN_RIGHT:
+      return join_kind::right;
+    case PG_QUERY__JOIN_TYPE__JOIN_FULL:
+      return join_kind::full;
+    default:
+      return join.quals == nullptr && join.n_using_clause == 0 ? join_kind::cross : join_kind::inner;
+    }
+  }
+
+  void add_sources(const pg_node* node, std::vector<source_syntax>& out) {
+    if (node->node_case != PG_QUERY__NODE__NODE_JOIN_EXPR) return out.push_back(source_of(node));
+    const auto& join = *node->join_expr;
+    add_sources(join.larg, out);
+    auto right = source_of(join.rarg);
+    right.join = kind_of(join);
+    if (join.is_natural != 0 || join.alias != nullptr || join.join_using_alias != nullptr)
+      throw refusal{right.position, "a join needs ON or USING, and has no alias of its own",
+                    "write FROM orders o JOIN customers c ON c.id = o.customer"};
+    right.using_names =
+        spell_names({join.using_clause, join.n_using_clause}, text_.find("using", right.position));
+    if (join.quals != nullptr)
+      right.condition = expressions_.translate(join.quals, static_cast<int32_t>(right.position));
+    out.push_back(std::move(right));
+  }
+
+  source_syntax source_of(const pg_node* node) {
+    switch (node->node_case) {
+    case PG_QUERY__NODE__NODE_RANGE_VAR:
+      return with_alias(source_of(*node->range_var), node->range_var->alias);
+    case PG_QUERY__NODE__NODE_RANGE_FUNCTION:
+      return with_alias(source_of(*node->range_function), node->range_function->alias);
+    case PG_QUERY__NODE__NODE_RANGE_SUBSELECT:
+      refuse_if(node->range_subselect->lateral != 0, "lateral", "a LATERAL subquery",
+                "use a subquery in the select list, or join one with row_number() OVER (PARTITION BY ...)",
+                true);
+      return with_alias(source_of(*node->range_subselect->subquery->select_stmt),
+                        node->range_subselect->alias);
+    case PG_QUERY__NODE__NODE_JOIN_EXPR: {
+      auto nested = std::make_shared<std::vector<source_syntax>>();
+      add_sources(node, *nested);
+      return {.position = nested->front().position, .nested = nested};
+    }
+    default:
+      throw refusal{text_.find("from"), "FROM takes topics, subqueries and unnest", "write FROM orders",
+                    true};
+    }
+  }
+
+  source_syntax with_alias(source_syntax source, const PgQuery__Alias* alias) const {
+    if (alias == nullptr) return source;
+    if (alias->n_colnames > 0 && source.is_topic())
+      throw refusal{source.position, "an alias cannot rename the columns of a topic",
+                    "rename them in the select list with AS"};
+    source.alias = alias->aliasname;
+    auto names = spell_names({alias->colnames, alias->n_colnames},
+                             text_.find_list_after(alias->aliasname, source.position));
+    source.column_names.resize(std::max(source.column_names.size(), names.size()));
+    std::ranges::move(names, source.column_names.begin());
+    return source;
+  }
+
+  source_syntax source_of(const PgQuery__SelectStmt& node) {
+    auto query = query_of(node);
+    return {.position = query->position, .query = query, .visible_depth = depth_};
+  }
+
+  source_syntax source_of(const PgQuery__RangeVar& node) const {
+    for (const auto& each : definitions_ | std::views::reverse)
+      if (*node.schemaname == '\0' && each.name == node.relname) {
+        auto out = each.source;
+        out.position = position_of(node.location);
+        return out;
+      }
+    return {.topic = topic_of(node), .position = position_of(node.location)};
+  }
+
   source_syntax source_of(const PgQuery__RangeFunction& node) const {
-    const auto called = *translate_clause(node.functions[0]->list->items[0], "from");
+    const auto called = *translate_clause(node.functions[0]->list->items[0], "from", 0);
     const auto* topic = called.arguments.size() == 1 ? called.arguments.data() : nullptr;
-    const bool is_plain = node.lateral == 0 && node.ordinality == 0 && node.is_rowsfrom == 0
-                          && node.n_coldeflist == 0 && called.of == call && !called.is_distinct;
-    if (!is_plain || (called.name != "latest" && called.name != "changes") || topic == nullptr
+    const bool is_plain =
+        node.is_rowsfrom == 0 && node.n_coldeflist == 0 && called.of == call && !called.is_distinct;
+    if (is_plain && is_unnest(called))
+      return {.alias = called.name,
+              .position = called.position,
+              .unnested = called,
+              .has_ordinality = node.ordinality != 0};
+    if (!is_plain || node.lateral != 0 || node.ordinality != 0
+        || (called.name != "latest" && called.name != "changes") || topic == nullptr
         || (topic->of != string && topic->of != column))
-      throw refusal{called.position, "FROM takes a topic, latest(topic) or changes(topic)",
+      throw refusal{called.position,
+                    "FROM takes a topic, latest(topic), changes(topic), unnest(list) or a subquery",
                     "write FROM changes(\"my-topic\"); windows stand in GROUP BY"};
     source_syntax out{.topic = topic->name, .position = called.position};
     for (const auto& step : topic->path)
@@ -535,6 +704,8 @@ private:
   const statement_text& text_;
   expression_translator expressions_;
   statement& out_;
+  std::vector<definition> definitions_; // the innermost last
+  size_t depth_ = 0;                    // of subqueries in expressions
 };
 
 // -- calling the library ---
@@ -638,7 +809,7 @@ std::string join_tokens(const std::string& text) {
 }
 
 client::result<statement> parse_statement(std::string text, const types::time_zone& zone) {
-  statement out{.text = std::move(text)};
+  statement out{{}, std::move(text)};
   try {
     parse_into(out, zone);
     if (out.select.empty()) refuse(0, "the select list is empty", "write SELECT * FROM topic");
@@ -650,10 +821,11 @@ client::result<statement> parse_statement(std::string text, const types::time_zo
 
 client::result<statement> parse_condition(std::string text, const std::string& topic) {
   constexpr std::string_view prefix = "SELECT WHERE ";
-  statement out{.text = joined(prefix, text), .hidden_bytes = prefix.size()};
+  statement out{{}, joined(prefix, text), prefix.size()};
   try {
     parse_into(out, {});
-    if (!out.group_by.empty() || out.having || !out.order_by.empty() || out.limit || out.offset)
+    if (!out.select.empty() || !out.group_by.empty() || out.having || !out.order_by.empty() || out.limit
+        || out.offset)
       refuse(0, "a condition has no further clauses", "write one such as: amount > 100 AND land = 'PT'");
   } catch (const refusal& why) {
     return explain(why, out);
@@ -664,12 +836,12 @@ client::result<statement> parse_condition(std::string text, const std::string& t
 
 client::result<statement> parse_selection(const std::string& text) {
   constexpr std::string_view prefix = "SELECT ";
-  statement out{.text = text};
+  statement out{{}, text};
   try {
     const auto scanned = scan(text);
     const auto first = scanned.tokens().empty() ? "" : lower_case(scanned.tokens().front().text);
     if (first != "select" && first != "insert" && first != "with")
-      out = {.text = joined(prefix, text), .hidden_bytes = prefix.size()};
+      out = {{}, joined(prefix, text), prefix.size()};
     parse_into(out, {});
     if (out.select.empty()) refuse(0, "the select list is empty", "to keep whole records, begin with *");
   } catch (refusal& why) {

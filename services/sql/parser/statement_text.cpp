@@ -14,6 +14,7 @@ namespace {
 // The parser cuts a name after the last character that fits 63 bytes.
 constexpr size_t cut_name_bytes_min = 60;
 constexpr size_t shown_characters_max = 60; // on each side of a position
+constexpr std::string_view clause_words[] = {"from", "where", "union", "order", "limit", "offset"};
 
 // None if the parser would not give the token as `folded`.
 std::optional<std::string> spell(std::string_view token, std::string_view folded) {
@@ -95,8 +96,9 @@ std::string statement_text::alias_spelling(std::string_view folded, size_t posit
   for (auto at = first_from(position); at != tokens_.end(); ++at) {
     depth += at->text == "(" ? 1 : at->text == ")" ? -1 : 0;
     const auto next = at + 1;
-    const bool ends_item = next == tokens_.end() || next->text == "," || next->text == ";"
-                           || next->text == ")" || (next->is_reserved && lower_case(next->text) == "from");
+    const bool ends_item =
+        next == tokens_.end() || next->text == "," || next->text == ";" || next->text == ")"
+        || (next->is_reserved && std::ranges::contains(clause_words, lower_case(next->text)));
     if (auto name = depth == 0 && ends_item ? spell(at->text, folded) : std::nullopt) return std::move(*name);
   }
   return spelling(folded, position);
@@ -106,6 +108,12 @@ size_t statement_text::find(std::string_view word, size_t position) const {
   for (auto at = first_from(position); at != tokens_.end(); ++at)
     if (lower_case(at->text) == word) return at->position;
   return 0;
+}
+
+size_t statement_text::find_list_after(std::string_view folded, size_t position) const {
+  for (auto at = first_from(position); at != tokens_.end(); ++at)
+    if (at != tokens_.begin() && at->text == "(" && spell((at - 1)->text, folded)) return at->position;
+  return position;
 }
 
 std::string_view statement_text::token_at(size_t position) const {

@@ -28,6 +28,8 @@ public:
   [[nodiscard]] std::string alias_spelling(std::string_view folded, size_t position) const;
   // The first token at or after `position` with this text, in lower case; 0 if there is none.
   [[nodiscard]] size_t find(std::string_view word, size_t position = 0) const;
+  // The first parenthesis at or after `position` that follows this name; `position` if there is none.
+  [[nodiscard]] size_t find_list_after(std::string_view folded, size_t position) const;
   [[nodiscard]] std::string_view token_at(size_t position) const;
   [[nodiscard]] const std::vector<token>& tokens() const { return tokens_; }
 

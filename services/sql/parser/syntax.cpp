@@ -1,6 +1,7 @@
 #include "services/sql/parser/syntax.hpp"
 
 #include <algorithm>
+#include <set>
 
 namespace pessoa::sql {
 
@@ -29,13 +30,56 @@ std::string list_arguments(const syntax& of, size_t begin, size_t end) {
 }
 
 std::string call_text(const syntax& of) {
-  const auto count = of.arguments.size() - (of.has_filter ? 1 : 0);
-  auto out = of.name + (of.is_distinct ? "(distinct " : "(");
-  out.append(of.name == "count" && count == 0 ? "*" : list_arguments(of, 0, count)) += ')';
+  const auto count = of.argument_count();
+  auto out = of.name + (of.has_over ? "() over (" : of.is_distinct ? "(distinct " : "(");
+  out.append(of.name == "count" && count == 0 ? "*" : list_arguments(of, 0, count));
+  for (size_t i = 0; i < of.order.size(); ++i)
+    out.append(i == 0 ? " order by " : ", ")
+        .append(to_text(of.arguments[count + i]))
+        .append(of.order[i].descends ? " desc" : "")
+        .append(of.order[i].nulls_first ? " nulls first" : "");
+  out += ')';
   return of.has_filter ? out + " filter (where " + to_text(of.arguments.back()) + ")" : out;
 }
 
+class topic_lister {
+public:
+  void add(const query_syntax& query) {
+    if (!seen_.insert(&query).second) return;
+    add(query.sources);
+    for (const auto& each : query.branches)
+      add(*each);
+    for_each_clause(query, [this](const syntax& clause) { add(clause); });
+  }
+
+  std::vector<std::string> topics;
+
+private:
+  void add(const std::vector<source_syntax>& sources) {
+    for (const auto& each : sources) {
+      if (each.is_topic() && !std::ranges::contains(topics, each.topic)) topics.push_back(each.topic);
+      if (each.query) add(*each.query);
+      if (each.nested) add(*each.nested);
+      if (each.unnested) add(*each.unnested);
+      if (each.condition) add(*each.condition);
+    }
+  }
+  void add(const syntax& clause) {
+    for_each_part(clause, [this](const syntax& node) {
+      if (node.query) add(*node.query);
+    });
+  }
+
+  std::set<const query_syntax*> seen_; // a query of WITH can be named many times
+};
+
 } // namespace
+
+std::vector<std::string> topics_of(const query_syntax& query) {
+  topic_lister lister;
+  lister.add(query);
+  return std::move(lister.topics);
+}
 
 std::string to_text(const member_path& path) {
   std::string out;
@@ -72,9 +116,21 @@ std::string to_text(const syntax& of) {
     return "(" + to_text(of.arguments[0]) + " " + of.name + " " + to_text(of.arguments[1]) + ")";
   case call:
     return call_text(of);
+  case subquery:
+    return "(the subquery at byte " + std::to_string(of.position) + ")";
   default:
     return of.name;
   }
+}
+
+bool reads_clock(const syntax& node) {
+  return node.of == syntax::kind::call && (node.name == "now" || node.name == "current_date");
+}
+
+bool is_unnest(const syntax& node) {
+  constexpr std::string_view names[] = {"unnest", "json_array_elements", "jsonb_array_elements",
+                                        "json_array_elements_text", "jsonb_array_elements_text"};
+  return node.of == syntax::kind::call && std::ranges::contains(names, node.name);
 }
 
 bool chooses_case(const syntax& node, size_t argument) {

@@ -11,18 +11,20 @@ namespace {
 
 bool is_determined_by(const syntax& node, const std::set<std::string>& keys) {
   return keys.contains(to_text(node))
-         || (!node.reads_record() && std::ranges::all_of(node.arguments, [&keys](const syntax& each) {
-              return is_determined_by(each, keys);
-            }));
+         || (!node.is_reference() && !node.query
+             && std::ranges::all_of(node.arguments,
+                                    [&keys](const syntax& each) { return is_determined_by(each, keys); }));
 }
 
 } // namespace
 
-void resolve_group_aliases(statement& of, bool is_continuous) {
+void resolve_group_aliases(query_syntax& of, bool is_continuous,
+                           const std::function<std::vector<std::string>*(size_t source)>& hidden_members_of) {
   // The values of other sources need not be JSON objects.
   std::map<size_t, std::string> with_members;
   for_each_node(of, [&](const syntax& node) {
-    if (is_value_member(node)) with_members[node.source] = node.qualifier;
+    if (is_value_member(node) && hidden_members_of(node.source) != nullptr)
+      with_members[node.source] = node.qualifier;
   });
   std::set<std::string> plain_keys;
   std::vector<syntax> aliased;
@@ -34,7 +36,7 @@ void resolve_group_aliases(statement& of, bool is_continuous) {
   for (const auto& key : aliased)
     for (const auto& [source, qualifier] : with_members)
       if (is_continuous || is_window(key) || !is_determined_by(key, plain_keys))
-        of.sources[source].hidden_members.push_back(key.group_alias);
+        hidden_members_of(source)->push_back(key.group_alias);
       else
         of.group_by.push_back({.of = syntax::kind::column,
                                .position = key.position,

@@ -18,18 +18,16 @@ public:
 
 private:
   void plan_window(const syntax& call);
-  void align_window(const syntax& call);
   [[nodiscard]] std::string name_window_start() const;
   [[nodiscard]] std::string define_buckets() const;
   void add_key(const syntax& key);
   std::optional<expression> resolve(const syntax& node);
-  [[nodiscard]] expression key_column(size_t index) const;
 
   const statement& statement_;
   const expression_compiler& rows_;
   plan& plan_;
   grouping_plan& out_;
-  bool follows_table_, follows_stream_; // neither: the query ends
+  bool follows_table_;
   rule_set rules_;
   std::vector<const syntax*> key_nodes_;
   std::string time_text_;
@@ -38,6 +36,12 @@ private:
   expression_compiler compiler_;
 };
 
-bool is_grouped(const statement& of);
+bool is_grouped(const query_syntax& of);
+// For a column that is used behind GROUP BY, and is none of its keys.
+[[noreturn]] void refuse_ungrouped(const syntax& node, const query_syntax& in);
+
+// These read a group's key from the row's first values, and the result of an aggregate.
+expression key_column(const expression& key, size_t slot);
+expression total_column(const aggregate& total, size_t index, size_t slot, std::string label);
 
 } // namespace pessoa::sql

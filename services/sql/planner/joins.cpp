@@ -1,9 +1,8 @@
 #include "services/sql/planner/joins.hpp"
 
-#include "services/sql/evaluator/described_members.hpp"
 #include "services/sql/parser/parser.hpp"
+#include "services/sql/planner/join_conditions.hpp"
 #include "services/sql/planner/names.hpp"
-#include "services/types/time_text.hpp"
 
 #include <algorithm>
 #include <bit>
@@ -11,100 +10,6 @@
 namespace pessoa::sql {
 
 namespace {
-
-constexpr int64_t distance_micros_max = 36'500 * types::micros_per_day;
-
-// An operand of the form `time`, `time + constant` or `time - constant`.
-struct shifted_time {
-  const syntax* base;
-  int64_t shift = 0;
-  bool is_time = false; // its type or its shift shows that it is no number
-  int64_t slack = 0;    // by which a change of the clocks can alter the shift
-};
-
-shifted_time split_shift(const syntax& operand, const expression_compiler& compiler) {
-  shifted_time out{&operand, 0, compiler.compile(operand).of == type::timestamp};
-  if (const bool adds = operand.is_operation("+"); out.is_time && (adds || operand.is_operation("-")))
-    for (size_t i = adds ? 0 : 1; i < 2; ++i)
-      if (sources_of(operand.arguments[i]) == 0
-          && compiler.compile(operand.arguments[i]).of != type::timestamp) {
-        const auto span = compiler.compile_as(operand.arguments[i], type::interval).evaluate({});
-        const auto micros = is_null(span) ? 0 : std::get<types::interval_value>(span).micros;
-        if (micros > distance_micros_max || micros < -distance_micros_max)
-          throw refusal{operand.position, "the streams of a join are at most 100 years apart",
-                        "shorten the interval"};
-        out = {&operand.arguments[1 - i], adds ? micros : -micros, true};
-        if (!is_null(span)
-            && (std::get<types::interval_value>(span).days != 0 || compiler.compile(operand).wall_clock))
-          out.slack = compiler.zone().offset_range_micros();
-      }
-  while (out.base->of == syntax::kind::cast && out.base->name == "timestamptz")
-    out.base = &out.base->arguments.front();
-  return out;
-}
-
-// Finds two conditions that bound the same pair of times from below and from above.
-class bound_finder {
-public:
-  explicit bound_finder(const expression_compiler& compiler) : compiler_(compiler) {}
-
-  void look_at(syntax& condition) {
-    auto& operands = condition.arguments;
-    if (condition.is_operation("between")) {
-      note_order(operands[1], operands[0]);
-      note_order(operands[0], operands[2]);
-    } else if (condition.is_operation("<") || condition.is_operation("<=")) {
-      note_order(operands[0], operands[1]);
-    } else if (condition.is_operation(">") || condition.is_operation(">=")) {
-      note_order(operands[1], operands[0]);
-    }
-  }
-
-  // Casts the operands of those conditions, so that members compare as times however they are written.
-  std::optional<stream_join_plan> take_bound() {
-    for (auto& [definition, each] : candidates_) {
-      if (!each.lower || !each.upper || !each.is_time) continue;
-      stream_join_plan out{{compiler_.compile_as(each.times[0], type::timestamp),
-                            compiler_.compile_as(each.times[1], type::timestamp)},
-                           *each.lower,
-                           *each.upper,
-                           definition};
-      for (auto* operand : each.operands)
-        *operand = syntax{syntax::kind::cast, "timestamptz", {*operand}, operand->position};
-      return out;
-    }
-    return std::nullopt;
-  }
-
-private:
-  struct candidate {
-    std::array<syntax, 2> times;
-    std::optional<int64_t> lower, upper;
-    bool is_time = false;
-    std::set<syntax*> operands;
-  };
-
-  void note_order(syntax& earlier, syntax& later) {
-    const bool first_is_earlier = sources_of(earlier) == 1;
-    if (sources_of(first_is_earlier ? later : earlier) != 2 || (!first_is_earlier && sources_of(later) != 1))
-      return;
-    const auto first = split_shift(first_is_earlier ? earlier : later, compiler_),
-               second = split_shift(first_is_earlier ? later : earlier, compiler_);
-    auto& found = candidates_["times " + to_text(*first.base) + " and " + to_text(*second.base)];
-    found.times = {*first.base, *second.base};
-    found.is_time = found.is_time || first.is_time || second.is_time;
-    found.operands.insert({&earlier, &later});
-    const auto bound =
-        first.shift - second.shift + (first_is_earlier ? -1 : 1) * (first.slack + second.slack);
-    if (first_is_earlier)
-      found.lower = std::max(found.lower.value_or(bound), bound);
-    else
-      found.upper = std::min(found.upper.value_or(bound), bound);
-  }
-
-  const expression_compiler& compiler_;
-  std::map<std::string, candidate> candidates_;
-};
 
 class join_planner {
 public:
@@ -134,7 +39,6 @@ private:
   [[nodiscard]] bool check_kinds() const {
     const auto& sources = out_.sources;
     const auto streams = std::ranges::count(sources, false, &source_plan::is_table);
-    const bool is_continuous = !compiler_.now_micros();
     for (size_t i = 1; i < sources.size(); ++i) {
       const auto position = statement_.sources[i].position;
       if (sources[i].is_table) continue;
@@ -143,10 +47,10 @@ private:
             position, "a join of two streams cannot have further topics",
             "read a topic that is not compacted as a table with latest(topic); or write the join of the "
             "streams to a topic, and join that"};
-      if (is_continuous && streams == 1)
+      if (streams == 1)
         throw refusal{position, "a continuous join of a stream with tables begins with the stream",
                       "write FROM orders o JOIN customers c ON c.id = o.customer"};
-      if (is_continuous && sources[i].topic == sources[0].topic)
+      if (sources[i].topic == sources[0].topic)
         throw refusal{position, "a continuous query cannot join a stream with itself",
                       "write the records of one side to another topic with INSERT INTO, and join that"};
     }
@@ -154,15 +58,7 @@ private:
   }
 
   void plan_time_bound(std::vector<syntax>& conditions) {
-    bound_finder finder{compiler_};
-    for (auto& each : conditions) {
-      std::ignore = compiler_.compile(each);
-      finder.look_at(each);
-    }
-    out_.stream_join = finder.take_bound();
-    if (out_.stream_join && out_.stream_join->lower > out_.stream_join->upper)
-      throw refusal{statement_.sources[1].condition->position, "no two times can satisfy these bounds",
-                    "write the earlier bound first"};
+    out_.stream_join = find_time_bound(conditions, sources_of, compiler_);
     if (out_.stream_join) return;
     const auto first = to_sql(member_path{{*statement_.sources[0].alias}}),
                second = to_sql(member_path{{*statement_.sources[1].alias}});
@@ -192,20 +88,13 @@ private:
       }
     }
     if (source.keys.empty())
-      throw refusal{statement_.sources[index].position, "a join needs an equality between its two sides",
-                    statement_.sources[index].follows_comma
-                        ? "write WHERE c.id = o.customer, and further conditions behind AND"
-                        : "write ON c.id = o.customer, and further conditions behind AND"};
+      refuse_cross_product(statement_.sources[index].position, statement_.sources[index].follows_comma);
   }
 
   void add_key(source_plan& source, const syntax& key, const syntax& probe) {
-    auto own = compiler_.compile(key), other = compiler_.compile(probe);
-    const auto compared_as = comparison_type(own, other, false, key.position);
-    if (const auto by_type = typed_comparison::find(own, other, false, out_.zone);
-        by_type && compared_as == type::member)
-      by_type->make_keys(own, other);
-    source.keys.push_back(compiler_.coerce(std::move(own), compared_as));
-    source.probe_keys.push_back(compiler_.coerce(std::move(other), compared_as));
+    auto keys = compile_keys(key, probe, compiler_);
+    source.keys.push_back(std::move(keys.first));
+    source.probe_keys.push_back(std::move(keys.second));
     source.guesses_probe = source.guesses_probe || probe.is_operation("using");
     source.key_text += " " + to_text(probe) + " = " + to_text(key);
   }

@@ -14,6 +14,14 @@ namespace pessoa::sql {
 // `is_stored`: the results go to a topic, so their names must be the user's choice.
 void resolve_names(statement& of, bool is_stored, const descriptions_by_topic& descriptions);
 
+// The part of that which needs no sources: the names of results, and the references to them. `is_input` tells whether a
+// source is known to have a column, which GROUP BY then prefers to a result.
+void resolve_results(query_syntax& of, bool is_stored,
+                     const std::function<bool(const std::string&)>& is_input);
+
+// Whether two resolved expressions mean the same.
+bool are_same(const syntax& a, const syntax& b);
+
 bool is_window(const syntax& node);
 // A name of USING after several sources is the member of whichever has it, so either may stand for the other.
 bool is_merged_into(const syntax& member, const syntax& merged);
@@ -25,39 +33,13 @@ std::string unique_name(const std::string& name, const std::vector<std::string>&
 // A bit for each source that a resolved expression reads.
 uint32_t sources_of(const syntax& node);
 
-// Whether the node or one below it satisfies the predicate.
-template <class Predicate>
-bool contains(const syntax& node, const Predicate& is_wanted) {
-  bool found = is_wanted(node);
-  for (size_t i = 0; i < node.arguments.size() && !found; ++i)
-    found = contains(node.arguments[i], is_wanted);
-  return found;
-}
+// The expressions of for_each_clause().
+std::vector<const syntax*> clauses_of(const query_syntax& query);
 
-// Calls `visit` with each expression that is part of no other, but for those of LIMIT and OFFSET.
-template <class Statement, class Visitor>
-void for_each_clause(Statement& of, const Visitor& visit) {
-  for (auto& each : of.select)
-    visit(each.value);
-  for (auto& each : of.sources)
-    if (each.condition) visit(*each.condition);
-  if (of.where) visit(*of.where);
-  for (auto& each : of.group_by)
-    visit(each);
-  if (of.having) visit(*of.having);
-  for (auto& each : of.order_by)
-    visit(each.value);
-}
-
-// The same for those expressions and all their parts.
+// Calls `visit` with those expressions and all their parts.
 template <class Visitor>
-void for_each_node(const statement& of, const Visitor& visit) {
-  for_each_clause(of, [&visit](const syntax& clause) {
-    contains(clause, [&visit](const syntax& node) {
-      visit(node);
-      return false;
-    });
-  });
+void for_each_node(const query_syntax& of, const Visitor& visit) {
+  for_each_clause(of, [&visit](const syntax& clause) { for_each_part(clause, visit); });
 }
 
 } // namespace pessoa::sql

@@ -1,5 +1,7 @@
 // A checked statement, with everything compiled that running it needs. It holds no state.
 //
+// A query that ends, and a view, have a tree of operators (operator_plan.hpp). All others take one record at a time:
+//
 //   record -> columns of its source -> filter -> joins -> where -> select list
 //                                                               -> group -> having -> select list
 #pragma once
@@ -19,7 +21,7 @@ enum class empty_text : uint8_t { text, null, by_other_values };
 
 // A column of a source.
 struct field {
-  enum class origin : uint8_t { member, key_member, key, value, time, partition, offset, header };
+  enum class origin : uint8_t { member, key_member, key, value, time, topic, partition, offset, header };
   origin from = origin::member;
   member_path path; // of a member; a header's name is its one step
   std::string name; // for messages
@@ -35,6 +37,9 @@ struct field {
   [[nodiscard]] bool is_star() const { return from == origin::member && path.empty(); }
 };
 
+// The index of a source's own columns in a row.
+constexpr size_t place_in_row(size_t source) { return source % sources_max; }
+
 struct source_plan {
   std::string topic;
   bool is_table = false;
@@ -46,7 +51,8 @@ struct source_plan {
   std::shared_ptr<const types::record_description> description = {}; // null: the topic has none
   bool uses_description = false;                                     // its types and defaults decide results
   std::optional<std::string> only_key = {}; // the filter passes no record whose _key has other bytes
-  // -- of all but the first ---
+  bool may_end_early = false;               // a LIMIT can be reached before its end
+  // -- without a tree, of all but the first ---
   bool is_left_join = false;
   expressions keys = {}, probe_keys = {}; // equal in pairs; the latter are of earlier sources
   expressions condition = {};             // has the equalities too
@@ -99,11 +105,6 @@ struct output_column {
   bool is_star = false;
 };
 
-struct order_key {
-  expression value; // for compare()
-  bool descends = false, nulls_first = false;
-};
-
 // Members that a query matches with each other. The one run of a query that ends decides how.
 struct linked_members {
   std::shared_ptr<member_use> root;
@@ -112,18 +113,19 @@ struct linked_members {
   std::shared_ptr<std::atomic<int>> kinds = std::make_shared<std::atomic<int>>();
 };
 
+struct tree_plan;
+
 struct plan {
   types::time_zone zone;
   remedy_wording wording = remedy_wording::command;
   std::vector<source_plan> sources = {};
+  std::shared_ptr<const tree_plan> tree = {};
+  // -- without a tree ---
   std::optional<stream_join_plan> stream_join = {};
   expressions where = {};
   std::optional<grouping_plan> grouping = {};
-  std::vector<output_column> columns = {};
-  bool is_distinct = false;
-  std::vector<order_key> order = {};
-  std::optional<uint64_t> limit = {};
-  uint64_t offset = 0;
+  // -- of all ---
+  std::vector<output_column> columns = {}; // with a tree, they have only their names
   bool ends = false;
   bool only_lists = false; // it ends, and neither groups nor joins
   std::vector<std::string> warnings = {};
@@ -144,11 +146,11 @@ struct plan {
   }
   // Whether a continuous result replaces the earlier one with its key.
   [[nodiscard]] bool writes_table() const {
-    return sources.front().is_table || (grouping && !grouping->window);
+    return tree || sources.front().is_table || (grouping && !grouping->window);
   }
-  // A continuous query that begins with a table, and groups or joins. It takes back what a changed row has contributed.
+  // A view, or another continuous query that begins with a table, and groups or joins. It takes back what a changed row has contributed.
   [[nodiscard]] bool revises_results() const {
-    return !ends && sources.front().is_table && (grouping || sources.size() > 1);
+    return !ends && (tree || (sources.front().is_table && (grouping || sources.size() > 1)));
   }
   // Whether "5" can equal "5.00".
   [[nodiscard]] bool matches_spellings() const { return ends || revises_results(); }

@@ -2,8 +2,6 @@
 
 #include "schema/base/joined.hpp"
 #include "schema/remedies.hpp"
-#include "services/sql/evaluator/described_members.hpp"
-#include "services/sql/evaluator/json_paths.hpp"
 #include "services/sql/parser/statement_text.hpp"
 #include "services/sql/planner/comma_joins.hpp"
 #include "services/sql/planner/group_aliases.hpp"
@@ -12,6 +10,7 @@
 #include "services/sql/planner/names.hpp"
 #include "services/sql/planner/read_columns.hpp"
 #include "services/sql/planner/result_description.hpp"
+#include "services/sql/planner/tree_planner.hpp"
 
 #include <algorithm>
 
@@ -19,76 +18,56 @@ namespace pessoa::sql {
 
 namespace {
 
+std::optional<tree_construct> find_in_sources(const statement& of) {
+  if (of.sources.size() > sources_max)
+    return {{of.sources[sources_max].position, joined("more than ", sources_max, " topics")}};
+  for (const auto& each : of.sources) {
+    if (each.query) return {{each.position, each.query->branches.empty() ? "WITH or a subquery" : "UNION"}};
+    if (each.unnested) return {{each.position, "unnest"}};
+    if (each.nested) return {{each.position, "a join in parentheses"}};
+    if (each.join != join_kind::inner && !each.is_left_join())
+      return {{each.position, "a right, full or cross join"}};
+  }
+  return std::nullopt;
+}
+
+// Empty if it is none.
+std::string name_tree_construct(const syntax& node) {
+  if (node.query) return "a subquery";
+  if (node.has_over) return "OVER";
+  if (is_unnest(node)) return node.name;
+  if (!is_aggregate(node) || !keeps_all_inputs(node)) return {};
+  return node.name + (node.is_distinct ? " with DISTINCT" : "");
+}
+
+// The preview of a query that would take one record at a time shows what that would write.
+bool needs_tree(const statement& of, const plan_options& options) {
+  if (of.target || of.select.empty()) return false;
+  if (options.now_micros || find_tree_construct(of)) return true;
+  if (of.sources.empty()) return false;
+  return std::ranges::any_of(clauses_of(of), [](const syntax* each) { return contains(*each, reads_clock); })
+         || (plan_source(of.sources.front(), options).is_table && (of.sources.size() > 1 || is_grouped(of)));
+}
+
 void check_continuous(const statement& of) {
-  constexpr const char* remedy = "leave it out, or run the query as a SELECT that ends";
-  if (of.sources.empty())
+  const auto topics = topics_of(of);
+  if (topics.empty())
     throw refusal{0, "a continuous query needs FROM", "write single records with 'pessoa produce'"};
-  if (of.is_distinct)
-    throw refusal{of.select.front().value.position, "a continuous query has no DISTINCT", "use GROUP BY"};
-  if (!of.order_by.empty())
-    throw refusal{of.order_by.front().value.position, "a continuous query has no ORDER BY", remedy};
-  if (of.limit) throw refusal{of.limit->position, "a continuous query has no LIMIT", remedy};
-  if (of.offset) throw refusal{of.offset->position, "a continuous query has no OFFSET", remedy};
   for (const auto& each : of.sources)
-    if (each.topic == of.target)
+    if (each.is_topic() && each.topic == of.target)
       throw refusal{each.position, "the query would read its own results", "insert into another topic"};
 }
 
-std::shared_ptr<const types::record_description> description_of(const std::string& topic,
-                                                                const plan_options& options) {
-  const auto found = options.descriptions.find(topic);
-  return found != options.descriptions.end() ? found->second : nullptr;
-}
-
-void add_sources(const statement& of, const plan_options& options, plan& out) {
-  using reading = source_syntax::reading;
-  for (const auto& each : of.sources)
-    out.sources.push_back(
-        {.topic = each.topic,
-         .is_table = each.read_as == reading::by_topic ? options.compacted.contains(each.topic)
-                                                       : each.read_as == reading::latest,
-         .is_compacted = options.compacted.contains(each.topic),
-         .reads_changes = each.read_as == reading::changes,
-         .hidden_members = each.hidden_members,
-         .description = description_of(each.topic, options),
-         .uses_description = options.rules >= rule_set::third && options.descriptions.contains(each.topic)
-                             && !options.untyped_topics.contains(each.topic),
-         .is_left_join = each.is_left_join});
-}
-
-// Without a match it has NULL in each described column. A sink would keep the earlier value of an absent member.
-expression compile_star(const syntax& node, const row_scope& rows, const source_plan& source) {
-  auto out = rows.column(node);
-  if (!source.is_left_join || !source.description || rows.compiler().rules() < rule_set::third) return out;
-  named_values nulls;
-  for (const auto& each : source.description->columns)
-    nulls.emplace_back(each.name, value{});
-  out.evaluate = [read = std::move(out.evaluate), unmatched = value{json_tree{object_of(nulls)}},
-                  index = node.source](const row& in) { return in[index] != nullptr ? read(in) : unmatched; };
-  return out;
-}
-
-void add_order(const statement& of, const expression_compiler& compiler, plan& out) {
-  for (const auto& key : of.order_by) {
-    auto has_key = [&key, text = to_text(key.value)](const select_item& item) {
-      return item.value.of == syntax::kind::star ? sources_of(item.value) == sources_of(key.value)
-                                                 : to_text(item.value) == text;
-    };
-    if (of.is_distinct && std::ranges::none_of(of.select, has_key))
-      throw refusal{key.value.position, "with DISTINCT, ORDER BY takes only items of the select list",
-                    "select it too"};
-    out.order.push_back({as_sort_key(compiler.compile(key.value), out.zone), key.descends, key.nulls_first});
-  }
-}
-
-std::optional<uint64_t> row_count_of(const syntax& node, const std::string& clause,
-                                     const expression_compiler& compiler) {
-  if (sources_of(node) == 0) {
-    const auto count = compiler.compile_as(node, type::bigint).evaluate({});
-    if (is_null(count)) return std::nullopt;
-    if (std::get<int64_t>(count) >= 0) return std::get<int64_t>(count);
-  }
-  throw refusal{node.position, clause + " takes a constant from 0 on", "write " + clause + " 10"};
+void check_takes_records(const statement& of) {
+  const auto found = find_tree_construct(of);
+  if (found && of.target)
+    throw refusal{
+        found->position, "an INSERT cannot have " + found->name,
+        "run it as a SELECT that ends, or with --follow; or let another INSERT write the inner result "
+        "to a topic, and read that topic"};
+  if (found)
+    throw refusal{found->position, "a condition cannot have " + found->name,
+                  "compare the record's own members with constants"};
 }
 
 // The first rules do not note which fields are ordered.
@@ -108,47 +87,49 @@ void warn_of_unused_descriptions(rule_set rules, plan& out) {
                                     "query with a new --name and a new topic"));
 }
 
-void compile_statement(statement& of, const plan_options& options, plan& out) {
-  if (!options.now_micros) check_continuous(of);
+void plan_records(statement& of, const plan_options& options, plan& out) {
+  check_takes_records(of);
   resolve_names(of, of.target.has_value(), options.descriptions);
   resolve_comma_joins(of);
-  resolve_group_aliases(of, !options.now_micros);
-  add_sources(of, options, out);
-  const row_scope rows{of, options, out};
+  for (const auto& each : of.sources) {
+    out.sources.push_back(plan_source(each, options));
+    out.sources.back().is_left_join = each.is_left_join();
+  }
+  resolve_group_aliases(of, true, [&out](size_t source) { return &out.sources[source].hidden_members; });
+  const row_scope rows{clauses_of(of), options, out};
   plan_joins(of, rows, out);
   std::optional<group_scope> groups;
   if (is_grouped(of)) groups.emplace(of, rows, options.rules, out);
   const auto& compiler = groups ? groups->compiler() : rows.compiler();
   for (const auto& item : of.select)
     if (item.value.of == syntax::kind::star && !groups)
-      out.columns.push_back({*of.sources[item.value.source].alias + ".",
-                             compile_star(item.value, rows, out.sources[item.value.source]), true});
+      out.columns.push_back({*of.sources[item.value.source].alias + ".", rows.padded_star(item.value), true});
     else
       out.columns.push_back({item.alias.value_or(""), compiler.compile(item.value)});
   for (const auto& condition : conjuncts_of(of.having))
     out.grouping->having.push_back(compiler.compile_as(condition, type::boolean));
-  out.only_lists = options.now_micros && !groups && out.sources.size() == 1;
-  out.ends = options.now_micros.has_value();
-  out.is_distinct = of.is_distinct;
-  if (of.is_distinct)
-    for (auto& each : out.columns)
-      each.value = as_key(std::move(each.value), out.zone);
-  add_order(of, compiler, out);
-  if (of.limit) out.limit = row_count_of(*of.limit, "LIMIT", rows.compiler());
-  if (of.offset) out.offset = row_count_of(*of.offset, "OFFSET", rows.compiler()).value_or(0);
+  out.only_lists = out.ends;
   if (groups) groups->finish();
   if (const auto& notice =
           (compiler.division_notice().empty() ? rows.compiler() : compiler).division_notice();
       !notice.empty())
     out.warnings.push_back(notice);
-  if (options.rules >= rule_set::second) rows.decide_members(of, out);
+  if (options.rules >= rule_set::second) rows.decide_members(out);
   if (options.rules < rule_set::third) warn_of_unused_descriptions(options.rules, out);
   out.links = rows.links();
-  find_only_keys(of, out);
   if (of.target) {
     out.results = describe_results(of, out);
     out.alternatives = find_alternatives(of);
   }
+}
+
+void compile_statement(statement& of, const plan_options& options, plan& out) {
+  out.ends = options.now_micros.has_value();
+  if (!out.ends) check_continuous(of);
+  if (needs_tree(of, options))
+    plan_tree(of, options, out);
+  else
+    plan_records(of, options, out);
   // Over a stream, only times match by value.
   if (!out.ends && options.rules >= rule_set::second)
     for (const auto& each : out.links)
@@ -156,6 +137,33 @@ void compile_statement(statement& of, const plan_options& options, plan& out) {
 }
 
 } // namespace
+
+source_plan plan_source(const source_syntax& topic, const plan_options& options) {
+  using reading = source_syntax::reading;
+  const bool is_compacted = options.compacted.contains(topic.topic);
+  const auto described = options.descriptions.find(topic.topic);
+  const auto description = described != options.descriptions.end() ? described->second : nullptr;
+  return {.topic = topic.topic,
+          .is_table = topic.read_as == reading::by_topic ? is_compacted : topic.read_as == reading::latest,
+          .is_compacted = is_compacted,
+          .reads_changes = topic.read_as == reading::changes,
+          .description = description,
+          .uses_description = options.rules >= rule_set::third && description
+                              && !options.untyped_topics.contains(topic.topic)};
+}
+
+std::optional<tree_construct> find_tree_construct(const statement& of) {
+  auto out = find_in_sources(of);
+  for_each_node(of, [&out](const syntax& node) {
+    if (auto name = name_tree_construct(node); !out && !name.empty()) out = {node.position, std::move(name)};
+  });
+  if (out) return out;
+  if (of.is_distinct || !of.distinct_on.empty()) return {{of.position, "DISTINCT"}};
+  if (!of.order_by.empty()) return {{of.order_by.front().value.position, "ORDER BY"}};
+  if (of.limit) return {{of.limit->position, "LIMIT"}};
+  if (of.offset) return {{of.offset->position, "OFFSET"}};
+  return std::nullopt;
+}
 
 client::result<std::shared_ptr<const plan>> make_plan(statement parsed, const plan_options& options) {
   auto out = std::make_shared<plan>(plan{options.zone, options.wording});

@@ -15,7 +15,18 @@ struct plan_options {
   descriptions_by_topic descriptions = {};
   std::set<std::string> untyped_topics = {}; // the query computes as if they had no description
   std::vector<std::string> warnings = {};    // the plan's first
+  std::optional<uint64_t> rows_max = {};     // of a query that ends, as a further LIMIT
 };
+
+// The plan of a source, still without fields.
+source_plan plan_source(const source_syntax& topic, const plan_options& options);
+
+// The first part of the statement that a query cannot have if it takes one record at a time.
+struct tree_construct {
+  size_t position;
+  std::string name;
+};
+std::optional<tree_construct> find_tree_construct(const statement& of);
 
 // Error: invalid_argument, with the position and a form that works.
 client::result<std::shared_ptr<const plan>> make_plan(statement parsed, const plan_options& options);

@@ -263,7 +263,7 @@ private:
   [[nodiscard]] std::string result_of_equal(const types::described_column& column) const {
     for (const auto& source : statement_.sources)
       for (const auto& each : conjuncts_of(source.condition))
-        for (size_t side = 0; side < 2 && each.is_operation("=") && !source.is_left_join; ++side) {
+        for (size_t side = 0; side < 2 && each.is_operation("=") && !source.is_left_join(); ++side) {
           const auto &own = each.arguments[side], &other = each.arguments[1 - side];
           const auto* described = described_in(other);
           if (own.source != 0 || described_in(own) != &column || described == nullptr

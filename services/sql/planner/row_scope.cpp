@@ -1,5 +1,6 @@
 #include "services/sql/planner/row_scope.hpp"
 
+#include "services/sql/evaluator/json_paths.hpp"
 #include "services/sql/evaluator/member_links.hpp"
 #include "services/sql/evaluator/operators.hpp"
 #include "services/sql/planner/described_fields.hpp"
@@ -14,26 +15,12 @@ namespace pessoa::sql {
 
 namespace {
 
-field field_of(const syntax& node) {
+const std::map<std::string, field::origin>& origins_by_name() {
   using origin = field::origin;
-  static const std::map<std::string, origin> metadata{{"_key", origin::key},
-                                                      {"_value", origin::value},
-                                                      {"_time", origin::time},
-                                                      {"_partition", origin::partition},
-                                                      {"_offset", origin::offset}};
-  if (node.of == syntax::kind::header) return {origin::header, {{node.name}}, to_text(node)};
-  field out{origin::member, node.path, to_text(node)};
-  const auto found = node.path.empty() ? metadata.end() : metadata.find(node.path.front().name);
-  if (found == metadata.end()) return out;
-  out.path.erase(out.path.begin());
-  if (out.path.empty())
-    out.from = found->second;
-  else if (found->second == origin::key)
-    out.from = origin::key_member;
-  else if (found->second != origin::value)
-    throw refusal{node.position, found->first + " has no members",
-                  "write _value." + found->first + " for a member of that name"};
-  return out;
+  static const std::map<std::string, origin> parts{
+      {"_key", origin::key},     {"_value", origin::value},         {"_time", origin::time},
+      {"_topic", origin::topic}, {"_partition", origin::partition}, {"_offset", origin::offset}};
+  return parts;
 }
 
 std::shared_ptr<const types::data_type> shared_type_of(const source_plan& source, const field& member) {
@@ -43,6 +30,7 @@ std::shared_ptr<const types::data_type> shared_type_of(const source_plan& source
 
 type type_of(field::origin from) {
   if (from == field::origin::time) return type::timestamp;
+  if (from == field::origin::topic) return type::text;
   return from == field::origin::partition || from == field::origin::offset ? type::bigint : type::member;
 }
 
@@ -74,8 +62,7 @@ std::vector<const syntax*> compared_operands(const syntax& node) {
 // Visits the columns that the value is made of, as in trim(a), but not those that only choose it.
 void visit_ingredients(const syntax& node, const std::function<void(const syntax&)>& visit) {
   if (node.of == syntax::kind::column) visit(node);
-  const auto count = node.arguments.size() - (node.has_filter ? 1 : 0);
-  for (size_t i = 0; i < count; ++i)
+  for (size_t i = 0; i < node.argument_count(); ++i)
     if (!chooses_case(node, i)) visit_ingredients(node.arguments[i], visit);
 }
 
@@ -133,17 +120,38 @@ void add_comparisons(member_use& to, const member_use& from) {
 
 } // namespace
 
-row_scope::row_scope(const statement& resolved, const plan_options& options, plan& out)
-    : sources_(out.sources), compiler_(options.zone, options.now_micros, options.rules,
-                                       [this](const syntax& node) { return resolve(node); }) {
-  std::map<std::string, const syntax*> columns;
-  auto note = [&columns, &out](const syntax& node) {
+field field_of(const syntax& node) {
+  using origin = field::origin;
+  const auto& metadata = origins_by_name();
+  if (node.of == syntax::kind::header) return {origin::header, {{node.name}}, to_text(node)};
+  field out{origin::member, node.path, to_text(node)};
+  const auto found = node.path.empty() ? metadata.end() : metadata.find(node.path.front().name);
+  if (found == metadata.end()) return out;
+  out.path.erase(out.path.begin());
+  if (out.path.empty())
+    out.from = found->second;
+  else if (found->second == origin::key)
+    out.from = origin::key_member;
+  else if (found->second != origin::value)
+    throw refusal{node.position, found->first + " has no members",
+                  "write _value." + found->first + " for a member of that name"};
+  return out;
+}
+
+bool is_record_part(const std::string& name) { return origins_by_name().contains(name); }
+
+row_scope::row_scope(std::vector<const syntax*> clauses, const plan_options& options, plan& out,
+                     expression_compiler::resolver resolve_first)
+    : clauses_(std::move(clauses)), uses_(out.sources.size()), sources_(out.sources),
+      resolve_first_(std::move(resolve_first)),
+      compiler_(options.zone, options.now_micros, options.rules,
+                [this](const syntax& node) { return resolve(node); }) {
+  std::map<std::pair<size_t, std::string>, const syntax*> columns;
+  for_each_node([&columns, &out](const syntax& node) {
     if (node.of == syntax::kind::column && !node.written_qualifier.empty())
       out.sources[node.source].qualifiers.insert(node.written_qualifier);
-    if (node.reads_record()) columns.emplace(to_text(node), &node);
-    return false;
-  };
-  for_each_clause(resolved, [&note](const syntax& clause) { contains(clause, note); });
+    if (node.reads_record()) columns.emplace(std::pair{node.source, to_text(node)}, &node);
+  });
   for (const auto& [text, node] : columns) {
     auto& fields = out.sources[node->source].fields;
     auto wanted = field_of(*node);
@@ -155,19 +163,19 @@ row_scope::row_scope(const statement& resolved, const plan_options& options, pla
     uses_[node->source].push_back(std::make_shared<member_use>());
   }
   auto field_at = [&](const syntax& node) -> field& {
-    return out.sources[node.source].fields[slots_.at(to_text(node))];
+    return out.sources[node.source].fields[slot_of(node)];
   };
-  for_each_node(resolved, [&](const syntax& node) {
+  for_each_node([&](const syntax& node) {
     if (node.reads_record() && !node.is_guess) field_at(node).is_guess = false;
     if (is_null_test(node))
       visit_ingredients(node, [&](const syntax& tested) { field_at(tested).is_tested_for_null = true; });
     if (node.of == syntax::kind::call && node.name == "coalesce")
       visit_ingredients(node, [&](const syntax& each) { field_at(each).has_alternative = true; });
   });
-  for_each_node(resolved, [&](const syntax& node) {
+  for_each_node([&](const syntax& node) {
     if (const auto named = column_behind_arrows(node)) watch_name(*named, out.sources[named->source]);
   });
-  for_each_node(resolved, [&](const syntax& node) {
+  for_each_node([&](const syntax& node) {
     if (!is_null_test(node)) return;
     contains(node, [&](const syntax& tested) {
       if (const auto named = column_behind_arrows(tested)) {
@@ -179,11 +187,21 @@ row_scope::row_scope(const statement& resolved, const plan_options& options, pla
   });
 }
 
+void row_scope::for_each_node(const std::function<void(const syntax&)>& visit) const {
+  for (const auto* each : clauses_)
+    for_each_part(*each, visit);
+}
+
+std::pair<size_t, size_t> row_scope::place_of(const syntax& node) const {
+  return node.column_id ? std::pair{size_t{0}, *node.column_id}
+                        : std::pair{place_in_row(node.source), slot_of(node)};
+}
+
 // No expression reads this field. It makes the reader check the name and the order, as it checks those of columns.
 void row_scope::watch_name(const syntax& column, source_plan& source) {
   auto watched = field_of(column);
   const auto slot = source.slot_of(watched).value_or(source.fields.size());
-  slots_.emplace(to_text(column), slot);
+  slots_.emplace(std::pair{column.source, to_text(column)}, slot);
   arrow_uses_.emplace(std::pair{column.source, slot}, std::make_shared<member_use>());
   if (slot < source.fields.size()) return;
   watched.is_guess = column.is_guess;
@@ -199,16 +217,16 @@ const syntax* row_scope::member_searched_for_empty_text(const syntax& condition)
   const bool reads_more = contains(condition, [&member](const syntax& node) {
     if (member == nullptr && node.of == syntax::kind::column) member = &node;
     return is_aggregate(node) || node.of == syntax::kind::window_bound
-           || (node.reads_record() && (member == nullptr || to_text(node) != to_text(*member)));
+           || (node.is_reference() && (member == nullptr || !are_same(node, *member)));
   });
   if (reads_more || member == nullptr || !field_of(*member).is_member()) return nullptr;
-  const auto slot = slots_.at(to_text(*member));
-  if (!uses_[member->source][slot]->is_read_as_text) return nullptr;
+  if (!uses_[member->source][slot_of(*member)]->is_read_as_text) return nullptr;
+  const auto [index, slot] = place_of(*member);
   try {
     const auto test = compiler_.compile(condition);
     values columns(slot + 1);
     row in{};
-    in[member->source] = columns.data();
+    in[index] = columns.data();
     const auto answer_for = [&](value cell) -> std::optional<bool> {
       columns[slot] = std::move(cell);
       try {
@@ -228,18 +246,16 @@ const syntax* row_scope::member_searched_for_empty_text(const syntax& condition)
   }
 }
 
-void row_scope::decide_members(const statement& resolved, plan& out) const {
+void row_scope::decide_members(plan& out) const {
   auto keeps_text = watched_slots_;
-  const auto keep_text = [&](const syntax& member) {
-    keeps_text.emplace(member.source, slots_.at(to_text(member)));
-  };
-  for_each_node(resolved, [&](const syntax& node) {
+  const auto keep_text = [&](const syntax& member) { keeps_text.emplace(member.source, slot_of(member)); };
+  for_each_node([&](const syntax& node) {
     const auto operands = compared_operands(node);
     if (std::ranges::any_of(operands, [](const syntax* each) { return is_empty_constant(*each); }))
       for (const auto* each : operands)
         visit_ingredients(*each, [&](const syntax& member) {
           keep_text(member);
-          uses_[member.source][slots_.at(to_text(member))]->constants.emplace();
+          uses_[member.source][slot_of(member)]->constants.emplace();
         });
     for (const auto& test : plain_tests_of(node))
       if (const auto* member = member_searched_for_empty_text(test)) keep_text(*member);
@@ -275,24 +291,41 @@ std::vector<linked_members> row_scope::links() const {
 }
 
 expression row_scope::column(const syntax& node) const {
-  const auto text = to_text(node);
-  const auto slot = slots_.at(text);
   const auto& source = sources_[node.source];
-  const auto& read = source.fields[slot];
-  return make_column(type_of(read.from), node.source, slot, text, {uses_[node.source][slot]},
+  const auto& read = source.fields[slot_of(node)];
+  const auto [index, slot] = place_of(node);
+  return make_column(type_of(read.from), index, slot, to_text(node), {uses_[node.source][slot_of(node)]},
                      shared_type_of(source, read));
+}
+
+// A sink would keep the earlier value of an absent member.
+expression row_scope::padded_star(const syntax& node) const {
+  auto out = column(node);
+  const auto& description = sources_[node.source].description;
+  if (!description || compiler_.rules() < rule_set::third) return out;
+  named_values nulls;
+  for (const auto& each : description->columns)
+    nulls.emplace_back(each.name, value{});
+  out.evaluate = [read = std::move(out.evaluate),
+                  unmatched = value{json_tree{object_of(nulls)}}](const row& in) {
+    auto object = read(in);
+    if (is_null(object)) object = unmatched;
+    return object;
+  };
+  return out;
 }
 
 expression row_scope::arrow(const syntax& node, const syntax& named) const {
   auto out = compile_arrow(node, {compiler_.compile(node.arguments[0]), compiler_.compile(node.arguments[1])},
                            compiler_);
-  const auto slot = slots_.at(to_text(named));
+  const auto slot = slot_of(named);
   out.members = {arrow_uses_.at({named.source, slot})};
   out.described = shared_type_of(sources_[named.source], sources_[named.source].fields[slot]);
   return out;
 }
 
 std::optional<expression> row_scope::resolve(const syntax& node) const {
+  if (auto taken = resolve_first_ ? resolve_first_(node) : std::nullopt) return taken;
   if (is_aggregate(node))
     throw refusal{node.position, "an aggregate cannot stand here",
                   "use it in the select list, HAVING or ORDER BY, and not inside another"};
@@ -315,8 +348,8 @@ bool is_value_member(const syntax& node) {
   return read.from == field::origin::member && !read.path.front().index;
 }
 
-void find_only_keys(const statement& resolved, plan& out) {
-  for (const auto& condition : conjuncts_of(resolved.where))
+void find_only_keys(const std::vector<syntax>& conditions, plan& out) {
+  for (const auto& condition : conditions)
     for (size_t side = 0; side < 2 && condition.is_operation("="); ++side) {
       const auto &column = condition.arguments[side], &constant = condition.arguments[1 - side];
       if (column.of != syntax::kind::column || constant.of != syntax::kind::string) continue;
@@ -325,8 +358,7 @@ void find_only_keys(const statement& resolved, plan& out) {
       // Times, and numbers that are matched with others, are equal in several spellings.
       const bool has_one_spelling =
           !types::parse_calendar_time(constant.name) && !(key.use.is_matched && normal_number(constant.name));
-      if (key.from == field::origin::key && key.described == nullptr && has_one_spelling
-          && !source.is_left_join)
+      if (key.from == field::origin::key && key.described == nullptr && has_one_spelling)
         source.only_key = constant.name;
     }
 }

@@ -14,6 +14,7 @@
 #include "services/streams/status/application_reports.hpp"
 #include "tools/cli/sql/continuous.hpp"
 #include "tools/cli/sql/result_printer.hpp"
+#include "tools/cli/sql/view_preview.hpp"
 
 #include <fmt/format.h>
 
@@ -132,15 +133,14 @@ void add_own_rights(const sql::statement& statement, const std::string& applicat
     add_topic(streams::changelog_topic(application, name));
     add_tasks(repartition);
   }
-  for (const auto& source : statement.sources)
-    add_tasks(source.topic);
+  std::ranges::for_each(sql::topics_of(statement), add_tasks);
 }
 
 int print_rights(const sql::statement& statement, const sql_options& o, program::console& term) {
   program::needed_rights rights;
-  std::vector<std::string> names; // checked, because a quoted one could end with *
-  for (const auto& source : statement.sources)
-    rights.add_input(names.emplace_back(source.topic));
+  auto names = sql::topics_of(statement); // checked, because a quoted one could end with *
+  for (const auto& topic : names)
+    rights.add_input(topic);
   if (o.schemas.decode.any() || o.schemas.encode.any()) rights.add_input(std::string{schemas_topic});
   if (statement.target) {
     rights.add_output(names.emplace_back(*statement.target));
@@ -206,6 +206,7 @@ int run_statement(program::console& term, const sql_options& o, program::command
       return term.refuse(program::exit_usage,
                          "the results' schema has a local timestamp, which --time-zone would shift to UTC",
                          "leave out --time-zone, or give the field a timestamp type with a zone");
+  if (o.follows && query->plan->tree) return preview_view(*cluster, *query, continuous, term);
   return target || o.follows ? run_continuous(*cluster, *query, *schemas, target, continuous, plan, term)
                              : run_select(*cluster, *query, o, term);
 }

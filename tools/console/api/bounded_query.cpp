@@ -42,15 +42,6 @@ client::error timeout_error(std::chrono::seconds time_max, double share,
       "run it again when the transaction has ended, or abort that on the Transactions page");
 }
 
-// One row beyond the limit tells that the result is cut. As a LIMIT it also bounds the memory of a sort.
-// Requires: the original plan outlives the result, whose expressions refer to it.
-query::planned_query with_row_limit(query::planned_query query) {
-  auto limited = std::make_shared<sql::plan>(*query.plan);
-  limited->limit = std::min(limited->limit.value_or(UINT64_MAX), rows_max + 1);
-  query.plan = std::move(limited);
-  return query;
-}
-
 // Written as text, because the JSON library would round the numbers. Throws sql::query_failure.
 void append_rows(std::string& out, const sql::result_grid& grid, bool has_text_cells,
                  sql::memory_budget::account& memory) {
@@ -107,10 +98,12 @@ client::result<bounded_query> bounded_query::prepare(const client::cluster& clus
                                                      query_request wanted) {
   PESSOA_TRY(auto parsed, sql::parse_statement(wanted.statement, wanted.zone));
   if (parsed.target) return refuse_insert(wanted.statement);
-  PESSOA_TRY(auto planned,
-             query::plan_query(
-                 cluster, std::move(parsed),
-                 {.zone = wanted.zone, .wording = remedy_wording::console, .decoding = wanted.decoding}));
+  // One row beyond the limit tells that the result is cut. As a LIMIT it also bounds the memory of a sort.
+  PESSOA_TRY(auto planned, query::plan_query(cluster, std::move(parsed),
+                                             {.zone = wanted.zone,
+                                              .wording = remedy_wording::console,
+                                              .decoding = wanted.decoding,
+                                              .rows_max = rows_max + 1}));
   PESSOA_TRY(auto held, turn::take(user));
   return bounded_query{cluster, std::move(wanted), std::move(planned), std::move(held)};
 }
@@ -118,9 +111,8 @@ client::result<bounded_query> bounded_query::prepare(const client::cluster& clus
 client::result<std::string> bounded_query::run(const observer& observe) {
   const auto held = std::move(turn_);
   const auto deadline = std::chrono::steady_clock::now() + wanted_.time_max;
-  const auto query = with_row_limit(planned_);
   sql::memory_budget memory{memory_bytes_max, "or run it with 'pessoa sql', which can use more"};
-  sql::result_grid grid{*query.plan, memory, fewer_cells};
+  sql::result_grid grid{*planned_.plan, memory, fewer_cells};
   std::vector<std::string> notices, warnings;
   bool is_cut = false;
   const query::query_hooks hooks{[&](sql::values row) {
@@ -135,7 +127,7 @@ client::result<std::string> bounded_query::run(const observer& observe) {
                                    if (std::chrono::steady_clock::now() < deadline) return {};
                                    return timeout_error(wanted_.time_max, share, notices);
                                  }};
-  const auto summary = query::run_query(cluster_, query, memory, wanted_.skips_bad_records, hooks);
+  const auto summary = query::run_query(cluster_, planned_, memory, wanted_.skips_bad_records, hooks);
   if (!summary) return summary.error();
   for (auto& each : notices)
     if (each.starts_with(waiting)) each.replace(0, waiting.size(), "waited ");

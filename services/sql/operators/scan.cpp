@@ -1,0 +1,124 @@
+#include "services/sql/operators/scan.hpp"
+
+#include "client/core/split_keys.hpp"
+#include "services/sql/values/value_codec.hpp"
+
+namespace pessoa::sql {
+
+namespace {
+
+content_finder bind_source(const operator_hooks& hooks, size_t source) {
+  if (!hooks.find_content) return {};
+  return [&hooks, source](const field& member) { return hooks.find_content(source, member); };
+}
+
+} // namespace
+
+scan_operator::scan_operator(const operator_plan& node, const scan_plan& of, run_state& state,
+                             std::vector<const order_watch*>& ended)
+    : row_operator(node, state), plan_(of), source_(state.planned.sources[of.source]),
+      reader_(state.planned, of.source, state.hooks.decode, bind_source(state.hooks, of.source)),
+      ended_(ended), memory_(state.memory.open("the table " + source_.topic, "select fewer of its columns")) {
+  for (const auto& [slot, column] : of.slots)
+    columns_.push_back(column);
+}
+
+void scan_operator::add(const client::received& record) {
+  source_.is_table ? add_to_table(record) : add_to_stream(record);
+}
+
+void scan_operator::fail(record_origin origin, std::string reason, int64_t weight) const {
+  state_.hooks.on_failure({describe(source_.topic, origin), std::move(reason)}, weight);
+}
+
+void scan_operator::add_to_stream(const client::received& record) {
+  if (!record.value) {
+    ++tombstones_;
+    return;
+  }
+  try {
+    if (!reader_.read(record, scratch_)) return;
+  } catch (const data_error& e) {
+    return fail(scratch_.origin, e.what(), 1);
+  }
+  for (const auto& [slot, column] : plan_.slots)
+    state_.columns[column] = std::move(scratch_.columns[slot]);
+  state_.place_record(plan_.source, scratch_.origin);
+  out_->push(1);
+}
+
+scan_operator::version scan_operator::read_version(const client::received& record) {
+  const record_origin origin{record.partition, record.offset};
+  if (!record.value) reader_.note_deleted_row(*record.key);
+  try {
+    if (!record.value || !reader_.read(record, scratch_)) return {};
+  } catch (const data_error& e) {
+    return {e.what(), origin, version::state::bad};
+  }
+  buffer_.clear();
+  for (const auto& [slot, column] : plan_.slots)
+    append_value(buffer_, scratch_.columns[slot]);
+  return {buffer_, origin, version::state::live};
+}
+
+void scan_operator::add_to_table(const client::received& record) {
+  if (!record.key)
+    return fail({record.partition, record.offset}, "it has no key, which a table's row needs", 1);
+  const auto [slot, is_new] = rows_.insert(*record.key);
+  auto& [latest, places] = rows_[slot];
+  if (is_new) memory_.grow(rows_.bytes_for(*record.key));
+  places.add(record.partition, record.value.has_value());
+  if (places.is_split())
+    throw query_failure{
+        client::split_key_error(client::key_scope::of_table(source_.topic), record.key, places)};
+  auto other = read_version(record);
+  if (other.is == version::state::live && latest.is == other.is && latest.bytes == other.bytes) return;
+  std::swap(other, latest);
+  memory_.resize(heap_bytes(other.bytes), heap_bytes(latest.bytes));
+  if (state_.planned.ends) return;
+  // The new row comes first, so that a group or a match does not vanish in between.
+  emit(latest, 1);
+  emit(other, -1);
+  if (latest.is == version::state::absent) absent_.emplace_back(*record.key);
+}
+
+void scan_operator::emit(const version& of, int64_t weight) {
+  if (of.is == version::state::bad) fail(of.origin, of.bytes, weight);
+  if (of.is != version::state::live) return;
+  state_.load(columns_, of.bytes);
+  state_.place_record(plan_.source, of.origin);
+  out_->push(weight);
+}
+
+// Bad records come first, so that a query that stops at one prints nothing.
+void scan_operator::emit_table() {
+  for (const auto wanted : {version::state::bad, version::state::live})
+    rows_.for_each_slot(wanted == version::state::live && node_.shows_order, [&](uint32_t slot) {
+      auto& latest = rows_[slot].latest;
+      if (latest.is != wanted) return true;
+      state_.hooks.on_work();
+      memory_.shrink(heap_bytes(latest.bytes));
+      emit(std::exchange(latest, {}), 1);
+      return wanted == version::state::bad || out_->wants_rows();
+    });
+  rows_ = {};
+  memory_.clear();
+}
+
+void scan_operator::step() {
+  if (!state_.planned.ends) {
+    for (const auto& key : std::exchange(absent_, {}))
+      if (const auto slot = rows_.find(key); slot && rows_[*slot].latest.is == version::state::absent) {
+        rows_.erase(*slot);
+        memory_.shrink(rows_.bytes_for(key));
+      }
+    return;
+  }
+  state_.hooks.read(plan_.source);
+  reader_.check_forms();
+  ended_.insert(ended_.begin(), &reader_.order());
+  order_watch::check(ended_);
+  emit_table();
+}
+
+} // namespace pessoa::sql

@@ -1,0 +1,167 @@
+#include "services/sql/planner/tree_expressions.hpp"
+
+#include "services/sql/evaluator/described_members.hpp"
+#include "services/sql/evaluator/json_paths.hpp"
+#include "services/sql/evaluator/operators.hpp"
+#include "services/sql/execution/result_row.hpp"
+#include "services/sql/planner/described_fields.hpp"
+#include "services/sql/values/value_codec.hpp"
+
+#include <algorithm>
+
+namespace pessoa::sql {
+
+namespace {
+
+[[noreturn]] void refuse_clock(size_t position) {
+  throw refusal{
+      position,
+      "in a continuous query, now() and current_date stand only on one side of a comparison that AND joins "
+      "to the rest of WHERE",
+      "write WHERE at > now() - interval '24 hours'; or use the record's _time"};
+}
+
+// The column that the arrows begin with, if they begin with a computed one.
+bool reads_computed(const syntax& node) {
+  return node.of == syntax::kind::computed
+         || (node.is_operation("->") && reads_computed(node.arguments.front()));
+}
+
+} // namespace
+
+tree_expressions::tree_expressions(const std::vector<const syntax*>& clauses, const plan_options& options,
+                                   plan& out)
+    : is_view_(!out.ends),
+      rows_(clauses, options, out, [this](const syntax& node) { return resolve(node); }) {
+  for (const auto* clause : clauses)
+    for_each_part(*clause, [this](const syntax& node) {
+      if (node.reads_record()) slots_.emplace(node.column_id.value(), rows_.slot_of(node));
+    });
+}
+
+void tree_expressions::define(const column_definition& column, const expression& value) {
+  auto reader = make_column(value.of, 0, column.id(), value.label.empty() ? column.column.name : value.label,
+                            value.members, value.described);
+  reader.integer_bits = value.integer_bits;
+  define_as(column, std::move(reader));
+}
+
+void tree_expressions::define_as(const column_definition& column, expression reader) {
+  if (reader.of == type::literal) reader.of = type::text;
+  readers_.insert_or_assign(column.id(), std::move(reader));
+}
+
+expression tree_expressions::compile_any(const syntax& node) const {
+  return node.of == syntax::kind::star ? rows_.padded_star(node) : compiler().compile(node);
+}
+
+expression tree_expressions::compile_column(const column_definition& column) const {
+  if (!column.value.is_operation(planned_operation::result)) return compile_any(column.value);
+  auto out = compile_any(column.value.arguments.front());
+  out.evaluate = [read = std::move(out.evaluate),
+                  name = column.value.arguments.front().of == syntax::kind::star
+                             ? out.label
+                             : column.column.name](const row& in) {
+    auto result = read(in);
+    check_utf8(result, name);
+    return result;
+  };
+  return out;
+}
+
+std::optional<expression> tree_expressions::resolve(const syntax& node) const {
+  if (node.of == syntax::kind::computed) return readers_.at(*node.column_id);
+  if (node.has_over || is_unnest(node))
+    throw refusal{node.position, node.name + " cannot stand here",
+                  "put it into the select list of a subquery, and use that subquery's column"};
+  if (is_view_ && reads_clock(node)) return compile_clock(node);
+  if (node.is_operation("->") && reads_computed(node)) return compile_part(node);
+  return node.of == syntax::kind::operation ? compile_planned(node) : std::nullopt;
+}
+
+// A part of a described column keeps its type.
+expression tree_expressions::compile_part(const syntax& arrow) const {
+  const auto holder = compiler().compile(arrow.arguments.front()),
+             key = compiler().compile(arrow.arguments.back());
+  auto out = compile_arrow(arrow, {holder, key}, compiler());
+  if (!holder.described || !key.is_constant) return out;
+  const auto step = is_number(key.of) ? path_step{{}, 0} : path_step{to_text(key.evaluate({}))};
+  if (const auto* part = find_part(*holder.described, step)) out.described = {holder.described, &part->type};
+  return out;
+}
+
+std::optional<expression> tree_expressions::compile_planned(const syntax& node) const {
+  if (node.name != planned_operation::only_value && node.name != planned_operation::identical
+      && node.name != planned_operation::object)
+    return std::nullopt;
+  expressions arguments;
+  for (const auto& each : node.arguments)
+    arguments.push_back(compile_any(each));
+  if (node.name == planned_operation::only_value) {
+    auto out = arguments.front();
+    out.evaluate = [arguments](const row& in) {
+      if (std::get<int64_t>(arguments.back().evaluate(in)) > 1)
+        throw data_error{"a subquery that stands for one value has more than one row"};
+      return arguments.front().evaluate(in);
+    };
+    return out;
+  }
+  if (node.name == planned_operation::identical)
+    return expression{type::boolean, [arguments](const row& in) {
+                        std::string first, second;
+                        append_value(first, arguments.front().evaluate(in));
+                        append_value(second, arguments.back().evaluate(in));
+                        return value{first == second};
+                      }};
+  return expression{type::member, [arguments, names = node.path](const row& in) {
+                      named_values members;
+                      for (size_t i = 0; i < arguments.size(); ++i)
+                        check_utf8(members.emplace_back(names[i].name, arguments[i].evaluate(in)).second,
+                                   names[i].name);
+                      return value{json_tree{object_of(members)}};
+                    }};
+}
+
+expression tree_expressions::compile_clock(const syntax& node) const {
+  if (!is_in_clock_filter_ || !node.arguments.empty()) refuse_clock(node.position);
+  const auto now = make_column(type::timestamp, 0, clock_column);
+  if (node.name == "now") return now;
+  return make_strict(type::date, {now},
+                     [zone = compiler().zone()](auto& given) { return convert(given[0], type::date, zone); });
+}
+
+clock_filter_plan tree_expressions::compile_clock_filter(const syntax& condition) {
+  constexpr std::string_view comparisons[] = {"<", "<=", "=", "<>", ">=", ">"};
+  size_t position = condition.position;
+  contains(condition,
+           [&position](const syntax& part) { return reads_clock(part) && (position = part.position, true); });
+  if (condition.of != syntax::kind::operation || !std::ranges::contains(comparisons, condition.name))
+    refuse_clock(position);
+  const size_t timed = contains(condition.arguments.front(), reads_clock) ? 0 : 1;
+  if (!producers_of(condition.arguments[timed]).empty()) refuse_clock(position);
+  auto tested = compiler().compile(condition.arguments[1 - timed]);
+  is_in_clock_filter_ = true;
+  auto bound = compiler().compile(condition.arguments[timed]);
+  is_in_clock_filter_ = false;
+  const auto compared_as = comparison_type(tested, bound, true, condition.position);
+  if (!is_typed(compared_as)) refuse_clock(position);
+  auto converted = compiler().coerce(tested, compared_as);
+  // A described column can have times that do not convert, such as infinity.
+  if (family_of(tested) == type_family::calendar && compared_as == type::timestamp)
+    converted.evaluate = [read = tested.evaluate, convert = std::move(converted.evaluate),
+                          cells = cell_type{tested.described, compiler().zone(), true}](const row& in) {
+      auto time = cells.read(read(in));
+      return time ? std::move(*time) : convert(in);
+    };
+  const bool below = condition.name.contains('<'), above = condition.name.contains('>');
+  return {std::move(converted), compiler().coerce(std::move(bound), compared_as), timed == 1 ? below : above,
+          condition.name.contains('='), timed == 1 ? above : below};
+}
+
+void tree_expressions::finish(plan& out) const {
+  if (const auto& notice = compiler().division_notice(); !notice.empty()) out.warnings.push_back(notice);
+  rows_.decide_members(out);
+  out.links = rows_.links();
+}
+
+} // namespace pessoa::sql
