@@ -74,6 +74,6 @@ pessoa_library(pessoa_registry
     store/provenance.cpp
     store/provenance_notes.cpp
   LINK pessoa_registry_formats pessoa_client
-  PRIVATE_LINK pessoa_client_worker PkgConfig::openssl pessoa_json fmt::fmt)
+  PRIVATE_LINK pessoa_client_worker pessoa_types_md5 pessoa_json fmt::fmt)
 # tests/registry links copies of these with planted bugs, and the linker takes whole objects.
 set_source_files_properties(store/store_log.cpp store/store_state.cpp PROPERTIES UNITY_GROUP planted)

@@ -62,5 +62,7 @@ pessoa_library(pessoa_sql
     planner/described_fields.cpp
     planner/type_record.cpp
     values/cell_type.cpp
+    evaluator/json_values.cpp
+    values/calendar.cpp
   LINK pessoa_types_columns pessoa_types_forms pessoa_types_zones pessoa_client
-  PRIVATE_LINK pessoa_pg_query pessoa_re2 Boost::headers fmt::fmt)
+  PRIVATE_LINK pessoa_types_md5 pessoa_pg_query pessoa_re2 Boost::headers fmt::fmt)

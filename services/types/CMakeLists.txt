@@ -1,10 +1,12 @@
-# Numbers and times in text, for all tools.
+# Numbers, times and arrays in text, for all tools.
 pessoa_library(pessoa_types_text
   SOURCES
+    array_text.cpp
     number_text.cpp
     time_text.cpp
   LINK pessoa_schema
   PRIVATE_LINK fmt::fmt)
+pessoa_library(pessoa_types_md5 SOURCES md5.cpp LINK pessoa_schema PRIVATE_LINK PkgConfig::openssl)
 # The description of a topic's columns, for all that write or read one.
 pessoa_library(pessoa_types_columns SOURCES alternatives.cpp description.cpp LINK pessoa_schema PRIVATE_LINK pessoa_json)
 # Dates and amounts as spreadsheets save them, for CSV input and for the doubts of queries.

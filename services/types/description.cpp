@@ -41,7 +41,7 @@ description_json json_of_column(const described_column& column, bool is_named, b
   if (type.is_padded) out["padded"] = true;
   if (type.kind == data_kind::timestamp) out["zone"] = type.has_zone;
   if (type.is_hex) out["hex"] = true;
-  if (!type.name.empty()) out["type_name"] = type.name;
+  if (!type.name.empty() && type.kind != data_kind::json) out["type_name"] = type.name;
   if (type.kind == data_kind::enumeration) out["labels"] = type.labels;
   if (type.kind == data_kind::record) out["columns"] = json_of_columns(type.parts, with_defaults);
   if (has_elements(type.kind) && !type.parts.empty())

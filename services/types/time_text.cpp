@@ -106,14 +106,16 @@ std::optional<int64_t> interval_unit(std::string_view word) {
       {" m min mins minute minutes ", micros_per_minute},
       {" h hr hrs hour hours ", micros_per_hour},
       {" d day days ", micros_per_day},
-      {" w week weeks ", 7 * micros_per_day}};
+      {" w week weeks ", 7 * micros_per_day},
+      {" mon mons month months ", micros_per_month},
+      {" y yr yrs year years ", 12 * micros_per_month}};
   for (const auto& [names, micros] : units)
     if (names.find(" " + std::string{word} + " ") != std::string_view::npos) return micros;
   return std::nullopt;
 }
 
-// One amount with its unit, or a clock's reading. Adds its calendar days to `days`.
-std::optional<__int128_t> take_interval_part(field_reader& in, __int128_t& days) {
+// One amount with its unit, or a clock's reading. Adds its calendar days to `days`, and moves its months to `months`.
+std::optional<__int128_t> take_interval_part(field_reader& in, __int128_t& days, __int128_t& months) {
   const auto amount = split_number(in.take_all("+-.0123456789"));
   const auto whole = amount ? shifted_integer({.whole = amount->whole}, 0) : std::nullopt;
   if (!whole) return std::nullopt;
@@ -127,6 +129,13 @@ std::optional<__int128_t> take_interval_part(field_reader& in, __int128_t& days)
     constexpr int64_t one = 1'000'000'000'000'000'000;
     const __int128_t fraction = shifted_integer({.fraction = amount->fraction}, 18).value_or(0);
     micros = __int128_t{*whole} * *unit + (fraction * *unit + one / 2) / one;
+    if (*unit >= micros_per_month) {
+      // A fraction of a year is rounded to months, and one of a month becomes days.
+      const bool is_year = *unit > micros_per_month;
+      const auto count = (micros + (is_year ? micros_per_month / 2 : 0)) / micros_per_month;
+      months += amount->negative ? -count : count;
+      micros = is_year ? 0 : micros % micros_per_month;
+    }
     if (*unit >= micros_per_day) days += (amount->negative ? -micros : micros) / micros_per_day;
   }
   return amount->negative ? -micros : micros;
@@ -194,26 +203,35 @@ std::string format_rfc3339(int64_t micros) {
 std::optional<interval_value> parse_interval(std::string_view text) {
   const auto lower = lower_case(text);
   field_reader in{lower};
-  __int128_t total = 0, days = 0;
+  __int128_t total = 0, days = 0, months = 0;
   in.take_all(" ");
   do {
-    const auto part = take_interval_part(in, days);
+    const auto part = take_interval_part(in, days, months);
     if (!part || in.failed()) return std::nullopt;
     total += *part;
-    if (total > INT64_MAX || total < -INT64_MAX || days > INT32_MAX || days < INT32_MIN) return std::nullopt;
+    if (total > INT64_MAX || total < -INT64_MAX || days > INT32_MAX || days < INT32_MIN || months > INT32_MAX
+        || months < INT32_MIN)
+      return std::nullopt;
     in.take_all(" ");
   } while (!in.rest().empty());
-  return interval_value{static_cast<int64_t>(total), static_cast<int32_t>(days)};
+  return interval_value{static_cast<int64_t>(total), static_cast<int32_t>(days),
+                        static_cast<int32_t>(months)};
 }
 
 std::string format_interval(interval_value span) {
+  std::string out;
+  const char* plus = ""; // a positive part shows its sign behind a negative one
+  for (const auto& [count, unit] :
+       {std::pair{span.months / 12, "year"}, {span.months % 12, "mon"}, {span.days, "day"}}) {
+    if (count == 0) continue;
+    out += fmt::format("{}{} {}{} ", count > 0 ? plus : "", count, unit, count == 1 ? "" : "s");
+    plus = count < 0 ? "+" : "";
+  }
   const auto rest = span.clock_micros(), size = rest < 0 ? -rest : rest;
-  const auto* plus = span.days < 0 ? "+" : "";
-  auto clock = (rest < 0 ? "-" : plus)
-               + format_clock(static_cast<int64_t>(size / micros_per_hour),
-                              static_cast<int64_t>(size % micros_per_hour));
-  if (span.days == 0) return clock;
-  return fmt::format("{} {}{}", span.days, span.days == 1 ? "day" : "days", rest == 0 ? "" : " " + clock);
+  if (rest == 0 && !out.empty()) return out.erase(out.size() - 1);
+  return out + (rest < 0 ? "-" : plus)
+         + format_clock(static_cast<int64_t>(size / micros_per_hour),
+                        static_cast<int64_t>(size % micros_per_hour));
 }
 
 } // namespace pessoa::types

@@ -11,7 +11,7 @@ namespace pessoa::types {
 
 inline constexpr int64_t micros_per_ms = 1000, micros_per_second = 1'000'000,
                          micros_per_minute = 60 * micros_per_second, micros_per_hour = 60 * micros_per_minute,
-                         micros_per_day = 24 * micros_per_hour;
+                         micros_per_day = 24 * micros_per_hour, micros_per_month = 30 * micros_per_day;
 inline constexpr int64_t time_micros_min = -62'135'596'800 * micros_per_second,
                          time_micros_max = 253'402'300'800 * micros_per_second - 1;
 
@@ -38,17 +38,20 @@ std::optional<int64_t> parse_epoch_time(std::string_view number, std::optional<t
 std::string format_rfc3339(int64_t micros);
 
 struct interval_value {
-  int64_t micros = 0; // of all of it, with 24 hours for a day; intervals compare by this
-  int32_t days = 0;   // the part that moves a time by the calendar
+  int64_t micros = 0; // of all but the months, with 24 hours for a day
+  int32_t days = 0;   // the part of that which moves a time by the calendar
+  int32_t months = 0;
 
   [[nodiscard]] __int128_t clock_micros() const { return micros - __int128_t{days} * micros_per_day; }
+  // Intervals compare by this. As in PostgreSQL, a month has 30 days.
+  [[nodiscard]] __int128_t length() const { return micros + __int128_t{months} * micros_per_month; }
 };
 // With a day for each 24 hours.
 constexpr interval_value interval_in_days(int64_t micros) {
   return {micros, static_cast<int32_t>(micros / micros_per_day)};
 }
 
-// "90 minutes", "1h 30m", "1 day 02:00:00". None for months and years, whose length varies, and for a bare number.
+// "90 minutes", "1h 30m", "1 year 2 mons 1 day 02:00:00". None for a bare number.
 std::optional<interval_value> parse_interval(std::string_view text);
 // "1 day 02:00:00" or "26:00:00", as PostgreSQL prints them.
 std::string format_interval(interval_value span);

@@ -29,7 +29,7 @@ REFUSED = [
     ("SELECT ^id FROM orders a JOIN people b ON a.id = b.id", "a.id or b.id"),
     ("SELECT * FROM orders a JOIN ^orders b ON a.id = b.id", "BETWEEN"),
     (f"SELECT count(*) FROM orders a JOIN orders b {BOUND} GROUP BY ^tumble(a.at, '1 s')", "cannot have a window"),
-    ("SELECT id::^float FROM orders", "numeric"), ("SELECT at + ^interval '1 month' FROM orders", "weeks or smaller"),
+    ("SELECT id::^float FROM orders", "numeric"), ("SELECT at::timestamptz + ^interval '1 moon' FROM orders", "2 months"),
     ("SELECT ^shop, count(*) FROM orders", "GROUP BY"), ("SELECT id FROM orders WHERE ^count(*) > 1", "HAVING"),
     ("SELECT sum(id) AS total FROM orders HAVING ^total > 1", "repeat its expression"), ("SELECT ^median(id) FROM orders", "avg"),
     ("SELECT at::date ^- at FROM orders", "x::date"), ("SELECT coalesce(^at, date '2026-12-31') FROM orders", "x::date"),

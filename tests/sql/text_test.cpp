@@ -50,9 +50,9 @@ TEST_CASE("sql text: a zone applies only to times without one, and follows its c
     CHECK_FALSE(time_zone::find(name));
 }
 
-TEST_CASE("sql text: an interval has units of a fixed length") {
+TEST_CASE("sql text: an interval has amounts with units") {
   for (const char* text : {"1 day 02:00:00", "26h", "1560 MINUTES", "1.5 days -10 hours", "26:00"})
     CHECK(parse_interval(text).value_or(interval_value{}).micros == 26 * micros_per_hour);
-  for (const char* text : {"", "5", "1 month", "1 year", "hour", "1 day ago", "999999999999 weeks"})
+  for (const char* text : {"", "5", "3000000000 months", "hour", "1 day ago", "999999999999 weeks"})
     CHECK_FALSE(parse_interval(text));
 }

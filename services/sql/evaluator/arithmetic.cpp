@@ -1,18 +1,15 @@
 // The operators + - * / % on numbers, times and intervals.
 #include "services/sql/evaluator/described_members.hpp"
 #include "services/sql/evaluator/integer_division.hpp"
+#include "services/sql/evaluator/json_values.hpp"
 #include "services/sql/evaluator/operators.hpp"
+#include "services/sql/values/calendar.hpp"
 
 #include <algorithm>
 
 namespace pessoa::sql {
 
 namespace {
-
-int64_t within_64_bits(__int128_t number, const char* what) {
-  if (number > INT64_MAX || number < INT64_MIN) throw data_error{std::string{what} + " does not fit 64 bits"};
-  return static_cast<int64_t>(number);
-}
 
 template <class Number>
 Number compute(char sign, const Number& a, const Number& b) {
@@ -33,26 +30,27 @@ Number compute(char sign, const Number& a, const Number& b) {
 value compute_integers(char sign, const value& a, const value& b) {
   const __int128_t left = std::get<int64_t>(a), right = std::get<int64_t>(b);
   if (right == 0 && (sign == '/' || sign == '%')) throw data_error{"division by zero"};
-  return within_64_bits(compute(sign, left, right), "a bigint");
+  const auto out = compute(sign, left, right);
+  if (out > INT64_MAX || out < INT64_MIN) throw data_error{"a bigint does not fit 64 bits"};
+  return static_cast<int64_t>(out);
 }
 
 value compute_decimals(char sign, const value& a, const value& b) {
   return compute(sign, std::get<decimal>(a), std::get<decimal>(b));
 }
 
-types::interval_value make_interval(__int128_t micros, int64_t days) {
-  if (days > INT32_MAX || days < INT32_MIN) throw data_error{"the days of an interval do not fit 32 bits"};
-  return {within_64_bits(micros, "an interval"), static_cast<int32_t>(days)};
-}
-
-// Days keep the local time of day, and the rest follows them.
+// Months and then days keep the local time of day, and the rest follows them.
 value move_time(char sign, time_value time, types::interval_value span, const types::time_zone& zone) {
-  if (span.days != 0) {
-    const auto moved =
-        make_time(compute<__int128_t>(sign, time.micros, __int128_t{span.days} * types::micros_per_day));
-    time.micros = zone.to_utc(moved.micros + zone.offset_at(time.micros));
+  const int64_t direction = sign == '-' ? -1 : 1;
+  for (const bool by_months : {true, false}) {
+    const auto count = direction * (by_months ? span.months : span.days);
+    if (count == 0) continue;
+    const auto offset = zone.offset_at(time.micros),
+               day = types::floor_div(time.micros + offset, types::micros_per_day);
+    const __int128_t days = by_months ? add_months(day, count) - day : count;
+    time.micros = zone.to_utc(make_time(time.micros + days * types::micros_per_day).micros + offset);
   }
-  return make_time(compute<__int128_t>(sign, time.micros, span.clock_micros()));
+  return make_time(time.micros + direction * span.clock_micros());
 }
 
 value subtract_times(char /*sign*/, const value& a, const value& b) {
@@ -62,18 +60,24 @@ value subtract_times(char /*sign*/, const value& a, const value& b) {
 value compute_interval(char sign, const value& a, const value& b) {
   const auto left = std::get<types::interval_value>(a), right = std::get<types::interval_value>(b);
   return make_interval(compute<__int128_t>(sign, left.micros, right.micros),
-                       compute<int64_t>(sign, left.days, right.days));
+                       compute<int64_t>(sign, left.days, right.days),
+                       compute<int64_t>(sign, left.months, right.months));
 }
 
-// A fraction of a day becomes hours.
+// A fraction of a month becomes days, to six digits as in PostgreSQL, and one of a day becomes hours.
 value scale_interval(char sign, const value& a, const value& b) {
   if (std::holds_alternative<decimal>(a)) return scale_interval(sign, b, a);
   const auto span = std::get<types::interval_value>(a);
-  const auto scaled = [&](const decimal& micros) {
-    return make_integer(compute(sign, micros, std::get<decimal>(b)));
+  const auto scaled = [&](int64_t count, int64_t unit) {
+    return compute(sign, decimal{count} * decimal{unit}, std::get<decimal>(b));
   };
-  return make_interval(scaled(decimal{span.micros}),
-                       scaled(decimal{span.days} * decimal{types::micros_per_day}) / types::micros_per_day);
+  constexpr auto day = types::micros_per_day;
+  const auto month_days = scaled(span.months, 30).rounded(6), loose_days = month_days % decimal{30};
+  const auto of_months = make_integer(loose_days * decimal{day}),
+             of_days = make_integer(scaled(span.days, day));
+  return make_interval(__int128_t{make_integer(scaled(span.micros, 1))} + of_months,
+                       of_days / day + of_months / day + (of_days % day + of_months % day) / day,
+                       make_integer(month_days + -loose_days) / 30);
 }
 
 int64_t midnight_of(const value& date) {
@@ -147,11 +151,12 @@ std::optional<expression> compile_on_wall_clock(char sign, const signature& form
                        [sign](auto& given) { return subtract_times(sign, given[0], given[1]); });
   }
   if (form.result != type::timestamp) return std::nullopt;
-  const auto moved = make_strict(
-      type::timestamp, {*time, compiler.coerce(arguments[1 - time_at], type::interval)}, [sign](auto& given) {
-        return make_time(compute<__int128_t>(sign, std::get<time_value>(given[0]).micros,
-                                             std::get<types::interval_value>(given[1]).micros));
-      });
+  const auto moved =
+      make_strict(type::timestamp, {*time, compiler.coerce(arguments[1 - time_at], type::interval)},
+                  [sign, utc = types::time_zone{}](auto& given) {
+                    return move_time(sign, std::get<time_value>(given[0]),
+                                     std::get<types::interval_value>(given[1]), utc);
+                  });
   auto out = make_strict(type::timestamp, {moved}, [zone = compiler.zone()](auto& given) {
     return make_time(zone.to_utc(std::get<time_value>(given[0]).micros));
   });
@@ -185,6 +190,9 @@ value divide_interval(const value& span, const decimal& divisor) {
 expression compile_arithmetic(const syntax& node, expressions arguments,
                               const expression_compiler& compiler) {
   const char sign = node.name.front();
+  const bool may_remove = sign == '-' && arguments.size() == 2 && may_be_json_tree(arguments[0]);
+  if (may_remove && (is_json_tree(arguments[0]) || is_json(arguments[0]) || is_json(arguments[1])))
+    return compile_removal(std::move(arguments), compiler);
   apply_described_types(sign, arguments, compiler);
   if (arguments.size() == 1)
     arguments.insert(arguments.begin(), arguments[0].of == type::interval
@@ -217,6 +225,8 @@ expression compile_arithmetic(const syntax& node, expressions arguments,
     if (sign == '/' && out.integer_bits > 0) compiler.note_division(node);
     return out;
   }
+  if (may_remove && (arguments[1].of == type::literal || arguments[1].of == type::text))
+    return compile_removal(std::move(arguments), compiler);
   throw refusal{node.position,
                 node.name + " does not apply to " + name_of(arguments[0].of) + " and "
                     + name_of(arguments[1].of),

@@ -1,5 +1,6 @@
 // CAST, and its short forms x::numeric and interval '1 hour'.
 #include "services/sql/evaluator/described_members.hpp"
+#include "services/sql/evaluator/json_values.hpp"
 #include "services/sql/evaluator/operators.hpp"
 #include "services/sql/evaluator/text_functions.hpp"
 
@@ -25,9 +26,7 @@ const cast_target& find_target(const syntax& node) {
   refusal why{node.position, "the type " + node.name + " is not supported",
               node.name.starts_with("float")
                   ? "use numeric, which is exact"
-                  : "use boolean, bigint, numeric, text, date, timestamptz or interval"};
-  if (node.name.starts_with("json"))
-    why.remedy = "leave the cast out, or take a part, as in x::jsonb->>'name'";
+                  : "use boolean, bigint, numeric, text, date, timestamptz, interval, json or jsonb"};
   if (node.name.starts_with("time")) why.worded_remedy = remedy_code::use_timestamptz;
   throw why;
 }
@@ -75,6 +74,8 @@ private:
 } // namespace
 
 expression compile_cast(const syntax& node, expressions arguments, const expression_compiler& compiler) {
+  if ((node.name == "json" || node.name == "jsonb") && arguments.size() == 1)
+    return cast_to_json(std::move(arguments[0]), node.name == "jsonb", compiler);
   const auto& target = find_target(node);
   const auto from = arguments[0].of;
   if (!can_cast(from, target.of))

@@ -1,5 +1,6 @@
 #include "services/sql/evaluator/described_members.hpp"
 
+#include "schema/base/crypto.hpp"
 #include "schema/base/joined.hpp"
 #include "services/sql/evaluator/member_links.hpp"
 #include "services/sql/evaluator/operators.hpp"
@@ -343,6 +344,16 @@ expression make_byte_count(expression of, const expression_compiler& compiler) {
         if (described->is_hex) return std::max<int64_t>(std::ssize(text) - 2, 0) / 2;
         return std::ssize(text.substr(0, text.find('='))) * 3 / 4;
       });
+}
+
+expression make_raw_bytes(expression of, const expression_compiler& compiler) {
+  note_type_use(of, false);
+  const cell_type bytes{of.described, {}};
+  return make_strict(type::text, {compiler.coerce(std::move(of), type::text)}, [bytes](auto& given) -> value {
+    const auto hex = bytes.read(given[0]);
+    if (!hex) throw data_error{describe(given[0]) + " is no value of the type bytes"};
+    return parse_hex(to_text(*hex).substr(2)).value();
+  });
 }
 
 expression without_padding(expression of) {

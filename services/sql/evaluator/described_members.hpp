@@ -49,6 +49,8 @@ std::optional<cell_type> order_of(const expression& of, const types::time_zone& 
 expression with_time_type(expression of, const expression_compiler& compiler);
 // length() of a member. Requires: it is described as bytes.
 expression make_byte_count(expression of, const expression_compiler& compiler);
+// Its bytes as text, which need not be UTF-8. Requires: it is described as bytes.
+expression make_raw_bytes(expression of, const expression_compiler& compiler);
 // Padded text without its last spaces, as it is once PostgreSQL has converted it to text.
 expression without_padding(expression of);
 

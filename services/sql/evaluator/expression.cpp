@@ -18,6 +18,7 @@ expression folded(expression of, bool is_unreachable = false) {
   try {
     auto out = make_constant(of.of, of.evaluate({}));
     out.position = of.position;
+    out.described = of.described;
     if (of.wall_clock) out.wall_clock = make_constant(of.of, of.wall_clock({})).evaluate;
     return out;
   } catch (const data_error& e) {
@@ -72,7 +73,9 @@ bool decides_result(const syntax& node, const expression& argument) {
   return argument.of == type::boolean && node.is_operation(argument.holds({}) ? "or" : "and");
 }
 
-// 2026-01-05T11:00:00+01:00. RFC 3339 has no offsets with seconds, which some zones had long ago.
+} // namespace
+
+// RFC 3339 has no offsets with seconds, which some zones had long ago.
 std::string format_in_zone(int64_t micros, const types::time_zone& zone) {
   const auto offset = zone.offset_at(micros), local = micros + offset;
   if (offset == 0 || offset % types::micros_per_minute != 0 || local < types::time_micros_min
@@ -82,8 +85,6 @@ std::string format_in_zone(int64_t micros, const types::time_zone& zone) {
   out.back() = offset < 0 ? '-' : '+';
   return out + types::format_interval({std::abs(offset)}).substr(0, std::string_view{"01:00"}.size());
 }
-
-} // namespace
 
 expression make_constant(type of, value constant) {
   return {of, [constant = std::move(constant)](const row&) { return constant; }, true};

@@ -84,6 +84,9 @@ expression make_column(type of, size_t source, size_t slot, std::string label = 
 // Stops at the first condition that is false or NULL, so that one can guard the next.
 bool all_hold(const expressions& conditions, const row& in);
 
+// 2026-01-05T11:00:00+01:00
+std::string format_in_zone(int64_t micros, const types::time_zone& zone);
+
 // Converts as convert() does, and names the column in its errors.
 struct converter {
   type to;

@@ -1,13 +1,15 @@
 // The functions that a statement can call, but for aggregates and windows.
-#include "schema/base/text.hpp"
+#include "schema/base/crypto.hpp"
 #include "schema/base/utf8.hpp"
 #include "services/sql/evaluator/described_members.hpp"
 #include "services/sql/evaluator/integer_division.hpp"
+#include "services/sql/evaluator/json_values.hpp"
 #include "services/sql/evaluator/operators.hpp"
 #include "services/sql/evaluator/patterns.hpp"
 #include "services/sql/evaluator/text_functions.hpp"
 #include "services/sql/evaluator/time_functions.hpp"
 #include "services/sql/values/comparison.hpp"
+#include "services/types/md5.hpp"
 #include "services/types/time_text.hpp"
 
 #include <algorithm>
@@ -53,6 +55,7 @@ value apply_length(strict_arguments& given) {
 }
 value apply_lower(strict_arguments& given) { return to_lower(text_at(given, 0)); }
 value apply_upper(strict_arguments& given) { return to_upper(text_at(given, 0)); }
+value apply_md5(strict_arguments& given) { return to_hex(types::md5_of(text_at(given, 0))); }
 value apply_replace(strict_arguments& given) {
   return replaced(text_at(given, 0), text_at(given, 1), text_at(given, 2));
 }
@@ -89,6 +92,7 @@ constexpr plain_function plain_functions[] = {
     {",lower,", "lower(x)", 1, {type::text}, type::text, apply_lower},
     {",upper,", "upper(x)", 1, {type::text}, type::text, apply_upper},
     {",length,", "length(x)", 1, {type::text}, type::bigint, apply_length},
+    {",md5,", "md5(x)", 1, {type::text}, type::text, apply_md5},
     {",btrim,", "trim(x)", 1, {type::text, type::text}, type::text, apply_trim<true, true>},
     {",ltrim,", "trim(leading '0' from x)", 1, {type::text, type::text}, type::text, apply_trim<true, false>},
     {",rtrim,",
@@ -136,6 +140,8 @@ expression compile_plain(const plain_function& called, const syntax& node, expre
     refuse_arguments(node, called.usage);
   if (node.name == "length" && family_of(arguments[0]) == type_family::bytes)
     return make_byte_count(std::move(arguments[0]), compiler);
+  if (node.name == "md5" && family_of(arguments[0]) == type_family::bytes)
+    arguments[0] = make_raw_bytes(std::move(arguments[0]), compiler);
   const bool keeps_bigint = node.name == "abs" && arguments[0].of == type::bigint;
   const auto integer_bits = node.name == "abs" ? integer_bits_of(arguments[0]) : 0;
   for (size_t i = 0; i < count; ++i)
@@ -162,11 +168,13 @@ expression compile_time_field(const syntax& node, expressions arguments,
   const auto field = constant_text(arguments[0], "the field");
   arguments[1] = with_time_type(std::move(arguments[1]), compiler);
   if (!truncates && arguments[1].of == type::interval) {
-    if (lower_case(field) != "epoch")
-      refuse_arguments(node, "extract(epoch from x) for the seconds of an interval");
-    return make_strict(type::numeric, std::move(arguments), [](auto& given) {
-      return decimal{std::get<types::interval_value>(given[1]).micros, 6};
-    });
+    const auto apply = find_interval_field(field);
+    if (!apply)
+      throw refusal{arguments[0].position, "an interval has no field " + describe(field),
+                    "use microsecond, millisecond, second, minute, hour, day, month or year; or epoch for "
+                    "all its seconds"};
+    return make_strict(type::numeric, std::move(arguments),
+                       [apply](auto& given) { return apply(std::get<types::interval_value>(given[1])); });
   }
   // The fields of a date, also its epoch, do not depend on the zone.
   const bool is_local = !truncates && (arguments[1].of == type::date || arguments[1].wall_clock);
@@ -232,12 +240,12 @@ expression compile_concat(const syntax& node, expressions arguments, const expre
     throw refusal{node.position, "AT TIME ZONE is not supported", "", false, remedy_code::give_time_zone};
   if (node.name == "like_escape")
     throw refusal{node.position, "ESCAPE is not supported", "escape with a backslash, as in LIKE '100\\%'"};
-  throw refusal{
-      node.position, "there is no function " + describe(node.name),
-      "use coalesce, nullif, greatest, least, abs, mod, round, floor, ceil, lower, upper, length, "
-      "trim, lpad, rpad, concat, replace, split_part, substring, date, date_trunc, extract, "
-      "date_part, to_char, to_date, to_timestamp, to_number, now, header, count, sum, avg, min or max",
-      true};
+  throw refusal{node.position, "there is no function " + describe(node.name),
+                "use coalesce, nullif, greatest, least, abs, mod, round, floor, ceil, lower, upper, length, "
+                "trim, lpad, rpad, concat, replace, split_part, substring, md5, date, date_trunc, extract, "
+                "date_part, to_char, to_date, to_timestamp, to_number, json_build_object, json_build_array, "
+                "to_json, now, header, count, sum, avg, min or max",
+                true};
 }
 
 } // namespace
@@ -248,6 +256,7 @@ void check_function_exists(const syntax& call) {
   };
   const bool exists = lists(",coalesce,nullif,greatest,least,mod,now,date_trunc,extract,date_part,")
                       || lists(",concat,current_date,date,to_char,to_date,to_number,")
+                      || lists(json_functions)
                       || std::ranges::any_of(plain_functions, lists, &plain_function::names);
   if (!exists || call.name.find(',') != std::string::npos) refuse_function(call);
 }
@@ -268,6 +277,8 @@ expression compile_call(const syntax& node, expressions arguments, const express
   if (name == "date_part") return compile_date_part(node, std::move(arguments), compiler);
   if (name == "now" || name == "current_date") return compile_now(node, compiler);
   if (name == "concat") return compile_concat(node, std::move(arguments), compiler);
+  if (json_functions.contains("," + name + ","))
+    return compile_json_function(node, std::move(arguments), compiler);
   if (name == "date") {
     if (arguments.size() != 1) refuse_arguments(node, "date(at)");
     return compile_cast(node, std::move(arguments), compiler);

@@ -3,6 +3,7 @@
 
 #include "services/sql/evaluator/described_members.hpp"
 #include "services/sql/evaluator/integer_division.hpp"
+#include "services/sql/evaluator/json_values.hpp"
 #include "services/sql/evaluator/member_links.hpp"
 #include "services/sql/evaluator/patterns.hpp"
 #include "services/sql/evaluator/text_functions.hpp"
@@ -141,21 +142,65 @@ private:
   value literal_left_;
 };
 
+// One of = <> < <= > >=.
+struct comparison_sign {
+  explicit comparison_sign(std::string_view text)
+      : below(text.contains('<')), equal(text.contains('=')), above(text.contains('>')) {}
+  [[nodiscard]] relation tested() const {
+    return below == above ? relation::equal : below != equal ? relation::below : relation::above;
+  }
+  [[nodiscard]] bool holds(int order) const { return order < 0 ? below : order > 0 ? above : equal; }
+
+  bool below, equal, above;
+};
+
+// Beside JSON that the statement has made, the order of an object's members does not count.
+void fit_json_operands(expressions& operands, const expression_compiler& compiler) {
+  if (!fit_json_constants(operands, compiler)) return;
+  for (auto& each : operands)
+    if (may_be_json_tree(each)) each = cast_to_json(std::move(each), true, compiler);
+}
+
 expression compile_comparison(const syntax& node, expressions arguments,
                               const expression_compiler& compiler) {
-  auto has = [&node](char sign) { return node.name.find(sign) != std::string::npos; };
-  const auto tested = has('<') == has('>')   ? relation::equal
-                      : has('<') != has('=') ? relation::below
-                                             : relation::above;
-  comparand right{arguments[0], arguments[1], tested, node.position, compiler};
-  return {type::boolean, [left = std::move(arguments[0].evaluate), right = std::move(right), below = has('<'),
-                          equal = has('='), above = has('>')](const row& in) {
+  const comparison_sign sign{node.name};
+  fit_json_operands(arguments, compiler);
+  comparand right{arguments[0], arguments[1], sign.tested(), node.position, compiler};
+  return {type::boolean,
+          [left = std::move(arguments[0].evaluate), right = std::move(right), sign](const row& in) {
             const auto order = right(left(in), in);
-            return order ? value{*order < 0 ? below : *order > 0 ? above : equal} : value{};
+            return order ? value{sign.holds(*order)} : value{};
+          }};
+}
+
+// x = ANY(list), and the other comparisons with ANY or ALL.
+expression compile_quantified(const syntax& node, expressions arguments,
+                              const expression_compiler& compiler) {
+  auto& list = arguments[1];
+  if (is_typed(list.of) && list.of != type::text)
+    throw refusal{list.position, "ANY and ALL take a list, and this is " + name_of(list.of),
+                  "write x = ANY(tags), or x = ANY(ARRAY[1, 2])"};
+  const comparison_sign sign{node.name};
+  // Each element is a row of its own.
+  comparand element{arguments[0], make_column(type::member, 0, 0, list.label, {}, element_type_of(list)),
+                    sign.tested(), node.position, compiler};
+  return {type::boolean,
+          [left = std::move(arguments[0].evaluate), read = std::move(list.evaluate),
+           element = std::move(element), sign, decisive = node.name.starts_with("any")](const row& in) {
+            const auto tested = left(in), all = read(in);
+            if (is_null(all) || is_empty_text(all)) return value{};
+            value out = !decisive;
+            for (const auto& each : list_elements(all)) {
+              const auto order = element(tested, {&each});
+              if (order && sign.holds(*order) == decisive) return value{decisive};
+              if (!order) out = {};
+            }
+            return out;
           }};
 }
 
 expression compile_distinct(const syntax& node, expressions arguments, const expression_compiler& compiler) {
+  fit_json_operands(arguments, compiler);
   comparand right{arguments[0], arguments[1], relation::equal, node.position, compiler};
   return {type::boolean, [left = std::move(arguments[0].evaluate), right = std::move(right)](const row& in) {
             return value{right.is_distinct_from(left(in), in)};
@@ -163,6 +208,7 @@ expression compile_distinct(const syntax& node, expressions arguments, const exp
 }
 
 expression compile_in(const syntax& node, expressions arguments, const expression_compiler& compiler) {
+  fit_json_operands(arguments, compiler);
   std::vector<comparand> list;
   for (size_t i = 1; i < arguments.size(); ++i)
     list.emplace_back(arguments[0], arguments[i], relation::equal, node.position, compiler);
@@ -222,11 +268,15 @@ expression compile_test(const syntax& node, expressions arguments, const express
 }
 
 expression compile_concatenation(const syntax&, expressions arguments, const expression_compiler& compiler) {
+  if (auto json = compile_json_concatenation(arguments, compiler)) return std::move(*json);
   for (auto& each : arguments) {
     each.note_conversion(type::text);
     each = without_padding(compiler.spell_time(std::move(each)));
   }
   return make_strict(type::text, std::move(arguments), [](auto& given) {
+    if (std::holds_alternative<json_tree>(given[0]) && std::holds_alternative<json_tree>(given[1]))
+      throw data_error{"|| has JSON on both sides; write a::jsonb || b to merge them, or a::text || b to "
+                       "join their texts"};
     auto out = to_text(given[0]) + to_text(given[1]);
     check_text_size(out.size());
     return out;
@@ -296,9 +346,11 @@ type unify(expressions& alternatives, const expression_compiler& compiler) {
 expression choice_among(expressions& alternatives, const expression_compiler& compiler,
                         bool ordered = false) {
   fit_time_constants(alternatives, compiler.zone());
+  const bool has_json = fit_json_constants(alternatives, compiler);
   expression out{.described = common_description(alternatives, ordered),
                  .integer_bits = integer_bits_of(alternatives)};
   out.of = unify(alternatives, compiler);
+  if (has_json && out.of == type::member) out.described = json_type();
   for (const auto& each : alternatives)
     out.members.insert(out.members.end(), each.members.begin(), each.members.end());
   return out;
@@ -430,6 +482,7 @@ expression compile_using(const syntax&, expressions arguments, const expression_
 }
 
 expression compile_nullif(const syntax& node, expressions arguments, const expression_compiler& compiler) {
+  fit_json_constants(arguments, compiler);
   comparand right{arguments[0], arguments[1], relation::equal, node.position, compiler};
   const auto of = arguments[0].of == type::member || arguments[0].of == type::date ? arguments[0].of
                                                                                    : right.compared_as();
@@ -456,6 +509,8 @@ expression compile_operation(const syntax& node, expressions arguments, const ex
       {",between,", compile_between},           {",like,ilike,~,~*,", compile_match},
       {",||,", compile_concatenation},          {",->,->>,", compile_arrow},
       {",case,case of,", compile_case},         {",using,", compile_using}};
+  if (node.name.starts_with("any ") || node.name.starts_with("all "))
+    return compile_quantified(node, std::move(arguments), compiler);
   const bool is_symbol = node.name.front() < 'a' || node.name.front() > 'z';
   if (arguments.size() > 1 || !is_symbol || node.name == "+" || node.name == "-")
     for (const auto& [names, compile] : operators)

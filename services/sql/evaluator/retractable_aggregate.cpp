@@ -71,16 +71,17 @@ void add_number(partial_sums& sums, const decimal& number, int64_t sign) {
 }
 
 void add_interval(partial_sums& sums, types::interval_value span, int64_t sign) {
-  sums.resize(2);
+  sums.resize(3);
   sums[0].total = sums[0].total + decimal{span.micros} * decimal{sign};
   sums[1].total = sums[1].total + decimal{span.days * sign};
+  sums[2].total = sums[2].total + decimal{span.months * sign};
 }
 
 value total_interval(const partial_sums& sums) {
   const auto micros = sums.at(0).total.to_integer();
-  const auto days = make_integer(sums.at(1).total);
-  if (!micros || days < INT32_MIN || days > INT32_MAX) throw data_error{"an interval does not fit 64 bits"};
-  return types::interval_value{*micros, static_cast<int32_t>(days)};
+  if (!micros) throw data_error{"an interval does not fit 64 bits"};
+  return make_interval(*micros, make_integer(sums.at(1).total),
+                       sums.size() > 2 ? make_integer(sums[2].total) : 0);
 }
 
 value total_number(const partial_sums& sums) {

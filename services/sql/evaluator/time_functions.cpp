@@ -74,4 +74,32 @@ time_function find_extraction(const std::string& field, const types::time_zone& 
   return [zone, extract = found->second](int64_t micros) { return extract({micros, zone}); };
 }
 
+std::function<value(types::interval_value)> find_interval_field(const std::string& field) {
+  using span = types::interval_value;
+  static constexpr auto in_minute = [](span of) {
+    return static_cast<int64_t>(of.clock_micros() % types::micros_per_minute);
+  };
+  static constexpr auto minutes = [](span of) {
+    return static_cast<int64_t>(of.clock_micros() / types::micros_per_minute);
+  };
+  // Unlike in comparisons, a year has 365.25 days here.
+  static constexpr auto seconds = [](span of) {
+    constexpr int64_t of_year = 31'557'600, of_month = types::micros_per_month / types::micros_per_second;
+    return decimal{of.micros, 6} + decimal{of.months / 12 * of_year + of.months % 12 * of_month};
+  };
+  static const std::map<std::string, decimal (*)(span)> fields{
+      {"microsecond", [](span of) { return decimal(in_minute(of)); }},
+      {"millisecond", [](span of) { return decimal(in_minute(of), 3); }},
+      {"second", [](span of) { return decimal(in_minute(of), 6); }},
+      {"minute", [](span of) { return decimal(minutes(of) % 60); }},
+      {"hour", [](span of) { return decimal(minutes(of) / 60); }},
+      {"day", [](span of) { return decimal(of.days); }},
+      {"month", [](span of) { return decimal(of.months % 12); }},
+      {"year", [](span of) { return decimal(of.months / 12); }},
+      {"epoch", seconds}};
+  const auto found = fields.find(singular(field));
+  if (found == fields.end()) return {};
+  return found->second;
+}
+
 } // namespace pessoa::sql

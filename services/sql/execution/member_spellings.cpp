@@ -54,9 +54,9 @@ bool compares_otherwise(const member_use& use, const std::string& text, const st
                         bool orders) {
   const auto left = types::parse_interval(text), right = types::parse_interval(constant);
   if (!left || !right) return false;
-  if (!orders) return left->micros == right->micros && text != constant;
-  return (use.range_starts.contains(constant) && (left->micros < right->micros) != (text < constant))
-         || (use.range_ends.contains(constant) && (left->micros > right->micros) != (text > constant));
+  if (!orders) return left->length() == right->length() && text != constant;
+  return (use.range_starts.contains(constant) && (left->length() < right->length()) != (text < constant))
+         || (use.range_ends.contains(constant) && (left->length() > right->length()) != (text > constant));
 }
 
 form_doubt doubt_form(const member_use& use, const std::string& text) {
@@ -75,7 +75,6 @@ form_doubt doubt_form(const member_use& use, const std::string& text) {
   for (const auto* constants : {&use.constants, &use.bounds})
     for (const auto& each : *constants) {
       const bool orders = constants == &use.bounds;
-      // Months have no length, so it is unknown whether their texts compare rightly.
       if (is_interval && orders && (!types::parse_interval(text) || !types::parse_interval(each)))
         raise(ordered_interval, nullptr);
       if (!begins_with_digit(each) && !(is_interval && orders)) continue;

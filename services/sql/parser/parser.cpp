@@ -4,13 +4,16 @@
 #include "schema/base/text.hpp"
 #include "schema/base/utf8.hpp"
 #include "schema/topic_config.hpp"
+#include "services/sql/evaluator/json_paths.hpp"
 #include "services/sql/parser/duckdb_command.hpp"
 #include "services/sql/parser/statement_text.hpp"
+#include "services/types/array_text.hpp"
 #include "services/types/number_text.hpp"
 
 #include <pg_query.h>
 #include <pg_query/pg_query.pb-c.h>
 
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <span>
@@ -60,6 +63,35 @@ syntax negated_if(bool negates, syntax condition) {
   return out;
 }
 
+bool is_array(const syntax& node) { return node.of == call && node.name == "array"; }
+
+syntax array_of_strings(const std::string& json, size_t position) {
+  syntax out{call, "array", {}, position};
+  for (const auto& each : elements_of(json))
+    out.arguments.push_back(std::holds_alternative<json_tree>(each)
+                                ? array_of_strings(to_text(each), position)
+                                : syntax{is_null(each) ? null : string, to_text(each), {}, position});
+  return out;
+}
+
+// '{a,b}' as ARRAY['a', 'b'].
+syntax parse_array(const syntax& constant) {
+  const auto json = types::array_as_json(constant.name);
+  if (!json) throw refusal{constant.position, "this is no array", "write '{a,b}' or ARRAY['a', 'b']"};
+  if (std::ranges::count(*json, ',') > std::ptrdiff_t{tokens_max})
+    throw refusal{constant.position, joined("an array has at most ", tokens_max, " elements"),
+                  "a long list of values can be a table that the query joins"};
+  return array_of_strings(*json, constant.position);
+}
+
+void cast_elements(syntax& array, const syntax& model) {
+  for (auto& each : array.arguments)
+    if (is_array(each))
+      cast_elements(each, model);
+    else
+      each = {cast, model.name, {each}, model.position};
+}
+
 class expression_translator {
 public:
   explicit expression_translator(const statement_text& text) : text_(text) {}
@@ -76,6 +108,8 @@ public:
     }
     case PG_QUERY__NODE__NODE_A_EXPR:
       return translate(*node->a_expr);
+    case PG_QUERY__NODE__NODE_A_ARRAY_EXPR:
+      return translate(*node->a_array_expr);
     case PG_QUERY__NODE__NODE_BOOL_EXPR:
       return translate(*node->bool_expr);
     case PG_QUERY__NODE__NODE_NULL_TEST:
@@ -188,11 +222,34 @@ private:
     for (auto* each :
          is_list ? pg_list{node.rexpr->list->items, node.rexpr->list->n_items} : pg_list{&node.rexpr, 1})
       arguments.push_back(translate(each, node.location));
+    if (node.kind == PG_QUERY__A__EXPR__KIND__AEXPR_OP_ANY
+        || node.kind == PG_QUERY__A__EXPR__KIND__AEXPR_OP_ALL)
+      return quantify(node, name, std::move(arguments));
     if (name == "->" || name == "->>") replace_json_cast(arguments.front());
     const auto [own_name, negates] = name_operator(node, name);
     auto out = make_operation(own_name, std::move(arguments), node.location);
     if (node.kind == PG_QUERY__A__EXPR__KIND__AEXPR_NULLIF) out.of = call;
     return negated_if(negates, std::move(out));
+  }
+
+  syntax translate(const PgQuery__AArrayExpr& node) const {
+    return {call, "array", translate_all({node.elements, node.n_elements}, node.location),
+            position_of(node.location)};
+  }
+
+  // With a list that the statement spells out, = ANY is IN, which compares each element by its own type.
+  static syntax quantify(const PgQuery__AExpr& node, const std::string& sign, std::vector<syntax> arguments) {
+    if (!std::string_view{",=,<>,<,<=,>,>=,"}.contains("," + sign + ","))
+      refuse(node.location,
+             "ANY and ALL follow = <> < <= > or >=", "write x = ANY(list), or join the tests with OR");
+    const bool is_any = node.kind == PG_QUERY__A__EXPR__KIND__AEXPR_OP_ANY;
+    if (arguments[1].of == string) arguments[1] = parse_array(arguments[1]);
+    if (sign != (is_any ? "=" : "<>") || !is_array(arguments[1])
+        || std::ranges::any_of(arguments[1].arguments, is_array))
+      return make_operation((is_any ? "any " : "all ") + sign, std::move(arguments), node.location);
+    auto list = std::move(arguments[1].arguments);
+    list.insert(list.begin(), std::move(arguments[0]));
+    return negated_if(!is_any, make_operation("in", std::move(list), node.location));
   }
 
   // The arrows read any text as JSON, so they need no such type.
@@ -224,8 +281,8 @@ private:
     default:
       break;
     }
-    refuse(node.location, "ANY, ALL, SIMILAR TO, SYMMETRIC and OPERATOR are not supported",
-           "write x IN (1, 2), x ~ 'pattern' or x BETWEEN low AND high");
+    refuse(node.location, "SIMILAR TO, SYMMETRIC and OPERATOR are not supported",
+           "write x ~ 'pattern' or x BETWEEN low AND high");
   }
 
   syntax translate(const PgQuery__BoolExpr& node) const {
@@ -311,8 +368,16 @@ private:
     const auto& type = *node.type_name;
     syntax out{cast, dotted_name({type.names, type.n_names}), translate_all({&node.arg, 1}, type.location),
                position_of(type.location)};
+    if (const auto& operand = out.arguments.front();
+        type.n_array_bounds > 0 && type.n_typmods == 0 && (operand.of == string || is_array(operand))) {
+      auto array = operand.of == string ? parse_array(operand) : operand;
+      cast_elements(array, out);
+      return array;
+    }
     if (type.setof != 0 || type.pct_type != 0 || type.n_array_bounds > 0)
-      refuse(type.location, "array types are not supported", "cast one element, as in items[0]::numeric");
+      refuse(type.location,
+             "only '{a,b}' and ARRAY[...] can be cast to an array, of a type without a precision",
+             "leave the cast out, or cast one element, as in items[0]::numeric");
     if (type.n_typmods > 0 && out.name == "interval") {
       append_unit(out.arguments.front(), type);
       return out;

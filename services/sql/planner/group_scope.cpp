@@ -21,6 +21,9 @@ int64_t window_span_ms(const syntax& node, const expression_compiler& compiler) 
   const bool is_span = compiled.is_constant && !is_number(compiled.of);
   const auto span = is_span ? compiler.coerce(compiled, type::interval).evaluate({}) : value{};
   const auto micros = is_null(span) ? 0 : std::get<types::interval_value>(span).micros;
+  if (!is_null(span) && std::get<types::interval_value>(span).months != 0)
+    throw refusal{node.position, "windows have one length, which months do not",
+                  "write GROUP BY date_trunc('month', at)"};
   if (micros <= 0 || micros % types::micros_per_ms != 0 || micros > window_days_max * types::micros_per_day)
     throw refusal{node.position,
                   "a window's length is a constant interval of whole milliseconds, up to 100 years",

@@ -29,14 +29,15 @@ shifted_time split_shift(const syntax& operand, const expression_compiler& compi
       if (sources_of(operand.arguments[i]) == 0
           && compiler.compile(operand.arguments[i]).of != type::timestamp) {
         const auto span = compiler.compile_as(operand.arguments[i], type::interval).evaluate({});
-        const auto micros = is_null(span) ? 0 : std::get<types::interval_value>(span).micros;
-        if (micros > distance_micros_max || micros < -distance_micros_max)
+        const auto by = is_null(span) ? types::interval_value{} : std::get<types::interval_value>(span);
+        if (by.length() > distance_micros_max || by.length() < -distance_micros_max)
           throw refusal{operand.position, "the streams of a join are at most 100 years apart",
                         "shorten the interval"};
-        out = {&operand.arguments[1 - i], adds ? micros : -micros, true};
-        if (!is_null(span)
-            && (std::get<types::interval_value>(span).days != 0 || compiler.compile(operand).wall_clock))
+        out = {&operand.arguments[1 - i], static_cast<int64_t>(adds ? by.length() : -by.length()), true};
+        if (!is_null(span) && (by.days != 0 || by.months != 0 || compiler.compile(operand).wall_clock))
           out.slack = compiler.zone().offset_range_micros();
+        // The calendar's months differ by no more from as many times 30 days.
+        if (by.months != 0) out.slack += (std::abs(by.months / 2) + 4) * types::micros_per_day;
       }
   while (out.base->of == syntax::kind::cast && out.base->name == "timestamptz")
     out.base = &out.base->arguments.front();

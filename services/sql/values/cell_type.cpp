@@ -2,6 +2,7 @@
 
 #include "schema/base/crypto.hpp"
 #include "schema/base/text.hpp"
+#include "services/sql/values/calendar.hpp"
 #include "services/sql/values/comparison.hpp"
 #include "services/sql/values/other_dates.hpp"
 
@@ -55,7 +56,7 @@ std::optional<value> read_number_constant(const std::string& text) {
 std::optional<types::calendar_time> parse_any_year(std::string_view text) {
   if (const auto time = types::parse_calendar_time(text)) return time;
   constexpr std::string_view era = " BC";
-  constexpr int64_t cycle_years = 400, cycle_days = 146'097, base_year = 2000, year_max = 290'000;
+  constexpr int64_t base_year = 2000, year_max = 290'000;
   const bool is_bc = text.ends_with(era);
   if (is_bc) text.remove_suffix(era.size());
   int64_t year = 0;
@@ -70,30 +71,9 @@ std::optional<types::calendar_time> parse_any_year(std::string_view text) {
   return time;
 }
 
-// As PostgreSQL compares intervals, a month has 30 days, and a year 12 months.
 std::optional<value> read_interval(std::string_view text) {
-  if (const auto span = types::parse_interval(text)) return *span;
-  if (auto infinite = read_infinity(text, "infinity")) return infinite;
-  __int128_t micros = 0;
-  std::string rest;
-  const auto words = split_at(lower_case(text), ' ');
-  for (size_t i = 0; i < words.size(); ++i) {
-    const auto unit = i + 1 < words.size() ? words[i + 1] : std::string{};
-    const int days = unit == "year" || unit == "years"                                        ? 360
-                     : unit == "mon" || unit == "mons" || unit == "month" || unit == "months" ? 30
-                                                                                              : 0;
-    const auto amount = days != 0 ? types::parse_interval(words[i++] + " days") : std::nullopt;
-    if (days != 0 && !amount) return std::nullopt;
-    if (amount)
-      micros += __int128_t{amount->micros} * days;
-    else
-      rest += words[i] + ' ';
-  }
-  const auto clock = rest.empty() && !text.empty() ? types::interval_value{} : types::parse_interval(rest);
-  if (!clock) return std::nullopt;
-  micros += clock->micros;
-  if (micros > INT64_MAX || micros < -INT64_MAX) return std::nullopt;
-  return types::interval_value{static_cast<int64_t>(micros)};
+  const auto span = types::parse_interval(text);
+  return span ? std::optional<value>{*span} : read_infinity(text, "infinity");
 }
 
 std::optional<value> read_clock(std::string_view text) {

@@ -2,11 +2,13 @@
 
 #include "services/sql/values/value_codec.hpp"
 
+#include <algorithm>
+
 namespace pessoa::sql {
 
 namespace {
 
-int compare_integers(int64_t a, int64_t b) { return a < b ? -1 : a > b ? 1 : 0; }
+int compare_integers(__int128_t a, __int128_t b) { return a < b ? -1 : a > b ? 1 : 0; }
 
 // Booleans, numbers, times, text, and then objects and arrays.
 int rank_of(const value& of) {
@@ -45,6 +47,27 @@ void append_sortable_text(std::string& out, std::string_view text) {
   out.append(2, '\0');
 }
 
+// Only months can make a length pass 64 bits.
+int64_t clamped_length(types::interval_value span) {
+  return static_cast<int64_t>(std::clamp<__int128_t>(span.length(), INT64_MIN, INT64_MAX));
+}
+
+void append_sortable_interval(std::string& out, types::interval_value span) {
+  const auto clamped = clamped_length(span);
+  append_ordered(out, clamped);
+  if (clamped != INT64_MIN && clamped != INT64_MAX) return;
+  append_ordered(out, static_cast<int64_t>(span.length() / types::micros_per_day));
+  append_ordered(out, static_cast<int64_t>(span.length() % types::micros_per_day));
+}
+
+types::interval_value normal_interval(types::interval_value span) {
+  if (clamped_length(span) == span.length()) return types::interval_in_days(clamped_length(span));
+  const auto months = std::clamp<__int128_t>(span.length() / types::micros_per_month, INT32_MIN, INT32_MAX);
+  auto out = types::interval_in_days(static_cast<int64_t>(span.length() - months * types::micros_per_month));
+  out.months = static_cast<int32_t>(months);
+  return out;
+}
+
 } // namespace
 
 std::optional<std::string_view> normal_number(std::string_view text) {
@@ -77,7 +100,7 @@ int compare(const value& a, const value& b) {
   if (const auto* time = std::get_if<time_value>(&a))
     return compare_integers(time->micros, std::get<time_value>(b).micros);
   if (const auto* span = std::get_if<types::interval_value>(&a))
-    return compare_integers(span->micros, std::get<types::interval_value>(b).micros);
+    return compare_integers(span->length(), std::get<types::interval_value>(b).length());
   return is_null(a) ? 0 : compare_integers(std::get<bool>(a), std::get<bool>(b));
 }
 
@@ -118,8 +141,7 @@ std::optional<int> compare_members(const value& a, const value& b, const types::
 }
 
 value normalized(const value& of) {
-  if (const auto* span = std::get_if<types::interval_value>(&of))
-    return types::interval_in_days(span->micros);
+  if (const auto* span = std::get_if<types::interval_value>(&of)) return normal_interval(*span);
   if (const auto* number = std::get_if<json_number>(&of)) {
     const auto parts = types::split_number(number->text);
     if (!parts) return of;
@@ -160,7 +182,7 @@ void append_sortable(std::string& out, const value& of) {
   if (const auto* text = text_in(of)) return append_sortable_text(out, *text);
   if (const auto* whole = std::get_if<int64_t>(&of)) return append_ordered(out, *whole);
   if (const auto* time = std::get_if<time_value>(&of)) return append_ordered(out, time->micros);
-  if (const auto* span = std::get_if<types::interval_value>(&of)) return append_ordered(out, span->micros);
+  if (const auto* span = std::get_if<types::interval_value>(&of)) return append_sortable_interval(out, *span);
   out += std::get<bool>(of) ? '1' : '0';
 }
 

@@ -6,6 +6,8 @@
 #include "services/sql/values/other_dates.hpp"
 #include "services/types/time_text.hpp"
 
+#include <utility>
+
 namespace pessoa::sql {
 
 namespace {
@@ -101,6 +103,13 @@ int64_t make_integer(const decimal& number) {
   return *whole;
 }
 
+types::interval_value make_interval(__int128_t micros, int64_t days, int64_t months) {
+  if (micros > INT64_MAX || micros < INT64_MIN) throw data_error{"an interval does not fit 64 bits"};
+  if (!std::in_range<int32_t>(days) || !std::in_range<int32_t>(months))
+    throw data_error{"the days or months of an interval do not fit 32 bits"};
+  return {static_cast<int64_t>(micros), static_cast<int32_t>(days), static_cast<int32_t>(months)};
+}
+
 value make_date(__int128_t local_micros) {
   const auto time = types::format_rfc3339(make_time(local_micros).micros);
   return time.substr(0, time.find('T'));
@@ -132,7 +141,7 @@ value convert(const value& from, type to, const types::time_zone& zone) {
     if (const auto time = as_time(from, zone)) return time_value{*time};
     fail_time(from, "a time such as 2026-01-05T10:00:00Z, or a number since 1970 of 9 digits or more", true);
   case type::interval:
-    return or_fail(as_interval(from), from, "an interval in weeks or smaller units, such as '90 minutes'");
+    return or_fail(as_interval(from), from, "an interval such as '90 minutes' or '1 year 2 months'");
   default:
     return or_fail(as_number(from), from, "a number");
   }

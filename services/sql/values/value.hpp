@@ -74,6 +74,8 @@ value as_spelt(value of);
 // Both throw data_error outside the years 1 to 9999, or beyond 64 bits.
 time_value make_time(__int128_t micros);
 int64_t make_integer(const decimal& number);
+// Throws data_error beyond the sizes of its parts.
+types::interval_value make_interval(__int128_t micros, int64_t days, int64_t months);
 // The date of a local time. Throws as make_time() does.
 value make_date(__int128_t local_micros);
 // The date in front of a calendar time, whatever its offset; other text as it is.

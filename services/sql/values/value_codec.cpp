@@ -54,9 +54,11 @@ void append_value(std::string& out, const value& of) {
   if (const auto* whole = std::get_if<int64_t>(&of)) return append_integer(out += 'i', *whole);
   if (const auto* time = std::get_if<time_value>(&of)) return append_integer(out += '@', time->micros);
   if (const auto* span = std::get_if<types::interval_value>(&of)) {
-    if (span->days == 0) return append_integer(out += 'v', span->micros);
-    append_integer(out += 'c', span->micros);
-    return append_integer(out, span->days);
+    if (span->days == 0 && span->months == 0) return append_integer(out += 'v', span->micros);
+    append_integer(out += span->months == 0 ? 'c' : 'm', span->micros);
+    append_integer(out, span->days);
+    if (span->months != 0) append_integer(out, span->months);
+    return;
   }
   if (const auto* number = std::get_if<decimal>(&of)) {
     if (!number->units()) return append_bytes(out += 'w', number->to_string());
@@ -111,7 +113,9 @@ value take_value(std::string_view& in) {
   case 'v':
     return types::interval_value{take_integer(in)};
   case 'c':
-    return types::interval_value{take_integer(in), static_cast<int32_t>(take_integer(in))};
+  case 'm':
+    return types::interval_value{take_integer(in), static_cast<int32_t>(take_integer(in)),
+                                 tag == 'm' ? static_cast<int32_t>(take_integer(in)) : 0};
   case 'x':
     return json_number{take_bytes(in)};
   case 'j':

@@ -1,0 +1,321 @@
+#include "services/sql/evaluator/json_values.hpp"
+
+#include "services/sql/evaluator/described_members.hpp"
+#include "services/sql/evaluator/json_paths.hpp"
+#include "services/sql/evaluator/operators.hpp"
+#include "services/sql/evaluator/text_functions.hpp"
+#include "services/types/array_text.hpp"
+
+#include <algorithm>
+
+namespace pessoa::sql {
+
+namespace {
+
+const std::string* tree_in(const value& of, char opening) {
+  const auto* tree = std::get_if<json_tree>(&of);
+  return tree != nullptr && tree->text.starts_with(opening) ? &tree->text : nullptr;
+}
+
+value make_tree(std::string text) {
+  check_text_size(text.size());
+  return json_tree{std::move(text)};
+}
+
+expression marked_as_json(expression of) {
+  of.of = type::member;
+  of.described = json_type();
+  return of;
+}
+
+// None unless the text is one JSON value.
+std::optional<value> try_json(const std::string& text) {
+  try {
+    auto all = elements_of('[' + text + ']');
+    if (all.size() == 1) return std::move(all.front());
+  } catch (const data_error&) {
+    return std::nullopt;
+  }
+  return std::nullopt;
+}
+
+value parse_json(const std::string& text) {
+  if (text.empty()) return {};
+  auto parsed = try_json(text);
+  if (!parsed) throw data_error{describe(text) + " is not JSON"};
+  return std::move(*parsed);
+}
+
+value as_jsonb(value of);
+
+// Shorter names come first, and of two members with one name the last counts.
+value make_sorted_object(named_values members) {
+  const auto place = [](const auto& each) {
+    return std::pair{each.first.size(), std::string_view{each.first}};
+  };
+  std::ranges::reverse(members);
+  std::ranges::stable_sort(members, {}, place);
+  members.erase(std::ranges::unique(members, {}, place).begin(), members.end());
+  for (auto& each : members)
+    each.second = as_jsonb(std::move(each.second));
+  return make_tree(object_of(members));
+}
+
+// The one spelling that PostgreSQL's jsonb has for it.
+value as_jsonb(value of) {
+  if (const auto* object = tree_in(of, '{')) return make_sorted_object(members_of(*object));
+  if (const auto* array = tree_in(of, '[')) {
+    auto elements = elements_of(*array);
+    for (auto& each : elements)
+      each = as_jsonb(std::move(each));
+    return make_tree(array_of(elements));
+  }
+  const auto* number = std::get_if<json_number>(&of);
+  if (number == nullptr || number->text.find_first_of("eE") == std::string::npos) return of;
+  return json_number{to_text(convert(of, type::numeric, {}))};
+}
+
+// A value as the member that its JSON would give.
+value as_member(value of) {
+  if (std::holds_alternative<bool>(of) || text_in(of) != nullptr) return as_spelt(std::move(of));
+  const bool is_numeric = std::holds_alternative<int64_t>(of) || std::holds_alternative<decimal>(of);
+  auto text = to_text(of);
+  return is_numeric && types::split_number(text) ? value{json_number{std::move(text)}}
+                                                 : value{std::move(text)};
+}
+
+// The PostgreSQL source writes decimals as strings, and a space before the time of day.
+value spell_cell(value cell, const types::data_type& described, const types::time_zone& zone) {
+  cell = as_spelt(std::move(cell));
+  if (const auto* array = tree_in(cell, '['); array != nullptr && described.kind == types::data_kind::list) {
+    auto elements = elements_of(*array);
+    for (auto& each : elements)
+      each = spell_cell(std::move(each), described.parts.at(0).type, zone);
+    return make_tree(array_of(elements));
+  }
+  auto* text = std::get_if<std::string>(&cell);
+  if (text == nullptr || !fits(cell, described)) return cell;
+  if (family_of(described) == type_family::number && types::split_number(*text))
+    return json_number{std::move(*text)};
+  if (described.kind != types::data_kind::timestamp) return cell;
+  if (const auto time = described.has_zone ? types::parse_calendar_time(*text) : std::nullopt)
+    return format_in_zone(time->micros, zone);
+  if (const auto space = text->find(' '); space < text->find(':')) (*text)[space] = 'T';
+  return cell;
+}
+
+expression compile_builder(const syntax& node, expressions arguments, const expression_compiler& compiler) {
+  const bool is_object = node.name.ends_with("object");
+  if (is_object && arguments.size() % 2 != 0)
+    throw refusal{node.position, node.name + " takes a value for each name",
+                  "write " + node.name + "('id', id, 'name', name)"};
+  for (auto& each : arguments)
+    each = to_json(std::move(each), compiler);
+  auto evaluate = [arguments = std::move(arguments), is_object,
+                   sorts = node.name.starts_with("jsonb")](const row& in) {
+    std::string out(1, is_object ? '{' : '[');
+    for (size_t i = 0; i < arguments.size(); ++i) {
+      const auto part = arguments[i].evaluate(in);
+      const bool is_name = is_object && i % 2 == 0;
+      if (is_name && (is_null(part) || std::holds_alternative<json_tree>(part)))
+        throw data_error{describe(part) + " cannot be a name in a JSON object"};
+      if (i > 0) out += is_object && !is_name ? ':' : ',';
+      append_json(out, is_name ? value{to_text(part)} : part);
+      check_text_size(out.size());
+    }
+    auto tree = make_tree(std::move(out += is_object ? '}' : ']'));
+    return sorts ? as_jsonb(std::move(tree)) : tree;
+  };
+  return marked_as_json({type::member, std::move(evaluate)});
+}
+
+// Objects merge. Anything else is an array, or its one element.
+value concatenate_json(const value& a, const value& b) {
+  if (tree_in(a, '{') != nullptr && tree_in(b, '{') != nullptr) {
+    auto members = members_of(*text_in(a));
+    members.append_range(members_of(*text_in(b)));
+    return make_sorted_object(std::move(members));
+  }
+  values elements;
+  for (const auto* each : {&a, &b})
+    elements.append_range(tree_in(*each, '[') != nullptr ? elements_of(*text_in(*each)) : values{*each});
+  return as_jsonb(make_tree(array_of(elements)));
+}
+
+bool is_tree_constant(const expression& of) {
+  if (of.of != type::literal) return false;
+  const auto text = to_text(of.evaluate({}));
+  return begins_json_tree(text) && try_json(text);
+}
+
+// `what` is a position, a name, or a list of names.
+value remove_from(const value& tree, const value& what) {
+  if (!std::holds_alternative<json_tree>(tree))
+    throw data_error{describe(tree) + " is neither an object nor an array, so - removes nothing from it"};
+  const bool is_position = std::holds_alternative<json_number>(what);
+  std::set<std::string> names;
+  for (const auto& each : tree_in(what, '[') != nullptr ? list_elements(what) : values{what})
+    if (!is_null(each) && !is_position) names.insert(to_text(each));
+  if (const auto* object = tree_in(tree, '{')) {
+    if (is_position) throw data_error{"- removes the members of an object by name, not by " + describe(what)};
+    auto members = members_of(*object);
+    std::erase_if(members, [&names](const auto& each) { return names.contains(each.first); });
+    return make_sorted_object(std::move(members));
+  }
+  auto elements = elements_of(*text_in(tree));
+  std::erase_if(elements, [&names](const value& each) {
+    return std::holds_alternative<std::string>(each) && names.contains(*text_in(each));
+  });
+  if (is_position) {
+    auto index = std::get<int64_t>(convert(what, type::bigint, {}));
+    if (index < 0) index += std::ssize(elements);
+    if (index >= 0 && index < std::ssize(elements)) elements.erase(elements.begin() + index);
+  }
+  return as_jsonb(make_tree(array_of(elements)));
+}
+
+void add_leaves(const std::string& array, values& out) {
+  for (auto& each : elements_of(array))
+    if (const auto* inner = tree_in(each, '['))
+      add_leaves(*inner, out);
+    else
+      out.push_back(std::move(each));
+}
+
+} // namespace
+
+std::shared_ptr<const types::data_type> json_type() {
+  static const auto type = std::make_shared<const types::data_type>(types::data_type{.name = "json"});
+  return type;
+}
+
+bool is_json(const expression& of) {
+  return of.of == type::member && of.described && *of.described == *json_type();
+}
+
+bool is_json_tree(const expression& of) {
+  using enum types::data_kind;
+  return of.of == type::member && of.described
+         && (of.described->kind == list || of.described->kind == map || of.described->kind == record);
+}
+
+bool may_be_json_tree(const expression& of) {
+  return of.of == type::member
+         && (!of.described || of.described->kind == types::data_kind::json || is_json_tree(of));
+}
+
+expression to_json(expression of, const expression_compiler& compiler) {
+  const auto described = of.of == type::member ? of.described : nullptr;
+  if (described && described->kind != types::data_kind::json)
+    for (const auto& each : of.members)
+      each->uses_type = true;
+  return marked_as_json(make_strict(
+      type::member, {compiler.spell_time(std::move(of))}, [described, zone = compiler.zone()](auto& given) {
+        return described ? spell_cell(std::move(given[0]), *described, zone) : as_member(std::move(given[0]));
+      }));
+}
+
+expression cast_to_json(expression of, bool sorts, const expression_compiler& compiler) {
+  if (is_typed(of.of) && of.of != type::text)
+    throw refusal{of.position, name_of(of.of) + " cannot be cast to JSON", "write to_json(x)"};
+  // Text must be JSON. A field's string may be, as in a cell of CSV.
+  const bool is_text = of.of != type::member || family_of(of) == type_family::text,
+             may_be_text = !is_json(of);
+  return marked_as_json(make_strict(type::member, {to_json(std::move(of), compiler)}, [=](auto& given) {
+    auto out = std::move(given[0]);
+    if (const auto* text = std::get_if<std::string>(&out)) {
+      if (is_text)
+        out = parse_json(*text);
+      else if (auto parsed = may_be_text && begins_json_tree(*text) ? try_json(*text) : std::nullopt)
+        out = std::move(*parsed);
+    }
+    return sorts ? as_jsonb(std::move(out)) : out;
+  }));
+}
+
+bool fit_json_constants(expressions& operands, const expression_compiler& compiler) {
+  if (std::ranges::none_of(operands, is_json)) return false;
+  for (auto& each : operands)
+    if (each.of == type::literal) {
+      const auto text = to_text(each.evaluate({}));
+      // A string that -> gives has no quotes, so a word stands for itself.
+      if (begins_json_tree(text))
+        each = compiler.compile({syntax::kind::cast, "jsonb", {{syntax::kind::string, text}}, each.position});
+    }
+  return true;
+}
+
+expression compile_json_function(const syntax& node, expressions arguments,
+                                 const expression_compiler& compiler) {
+  if (!node.name.starts_with("to_")) return compile_builder(node, std::move(arguments), compiler);
+  if (arguments.size() != 1)
+    throw refusal{node.position, node.name + " takes one argument", "write " + node.name + "(x)"};
+  auto out = to_json(std::move(arguments[0]), compiler);
+  return node.name == "to_jsonb" ? cast_to_json(std::move(out), true, compiler) : out;
+}
+
+std::optional<expression> compile_json_concatenation(const expressions& arguments,
+                                                     const expression_compiler& compiler) {
+  const auto &left = arguments[0], &right = arguments[1];
+  const bool is_certain = is_json(left) || is_json(right);
+  const auto suits = [is_certain](const expression& of) {
+    if (of.of != type::literal) return may_be_json_tree(of) || of.of == type::null;
+    return is_certain ? try_json(to_text(of.evaluate({}))).has_value() : is_tree_constant(of);
+  };
+  if (!suits(left) || !suits(right) || (left.of != type::member && right.of != type::member))
+    return std::nullopt;
+  if (!is_certain && !std::ranges::any_of(arguments, is_tree_constant)
+      && !std::ranges::all_of(arguments, is_json_tree))
+    return std::nullopt;
+  expressions operands;
+  for (const auto& each : arguments)
+    operands.push_back(is_certain ? cast_to_json(each, false, compiler) : each);
+  const std::array is_literal{left.of == type::literal, right.of == type::literal};
+  return marked_as_json(make_strict(type::member, std::move(operands), [=](auto& given) -> value {
+    if (is_certain) return concatenate_json(given[0], given[1]);
+    const auto is_tree = [&](size_t i) {
+      return is_literal[i] || std::holds_alternative<json_tree>(given[i]);
+    };
+    if (is_tree(0) && is_tree(1))
+      return concatenate_json(parse_json(to_text(given[0])), parse_json(to_text(given[1])));
+    // The field has turned out to be text, as in name || '[]'.
+    check_text_size(to_text(given[0]).size() + to_text(given[1]).size());
+    return to_text(given[0]) + to_text(given[1]);
+  }));
+}
+
+expression compile_removal(expressions arguments, const expression_compiler& compiler) {
+  if (is_typed(arguments[1].of) && arguments[1].of != type::text && !is_number(arguments[1].of))
+    throw refusal{arguments[1].position, "- removes a name, a list of names or a position from JSON",
+                  "write doc - 'name', doc - ARRAY['a', 'b'] or items::jsonb - 0"};
+  return marked_as_json(make_strict(
+      type::member,
+      {cast_to_json(std::move(arguments[0]), false, compiler), to_json(std::move(arguments[1]), compiler)},
+      [](auto& given) { return remove_from(given[0], given[1]); }));
+}
+
+values list_elements(const value& list) {
+  values out;
+  if (const auto* array = tree_in(list, '[')) {
+    add_leaves(*array, out);
+    return out;
+  }
+  const auto text = std::holds_alternative<json_tree>(list) ? std::string{} : to_text(list);
+  if (const auto parsed = text.starts_with('[') ? try_json(text) : std::nullopt)
+    return list_elements(*parsed);
+  // Bounds, as in [0:1]={a,b}, say nothing about the elements.
+  const auto array = types::array_as_json(text.starts_with('[') ? text.substr(text.find('=') + 1) : text);
+  if (!array) throw data_error{describe(list) + " is not a list"};
+  add_leaves(*array, out);
+  return out;
+}
+
+std::shared_ptr<const types::data_type> element_type_of(const expression& list) {
+  auto out = list.of == type::member ? list.described : nullptr;
+  if (!out || out->kind != types::data_kind::list) return nullptr;
+  while (out->kind == types::data_kind::list)
+    out = {out, &out->parts.at(0).type};
+  return out;
+}
+
+} // namespace pessoa::sql
