@@ -64,5 +64,6 @@ pessoa_library(pessoa_sql
     values/cell_type.cpp
     evaluator/json_values.cpp
     values/calendar.cpp
+    evaluator/typed_operations.cpp
   LINK pessoa_types_columns pessoa_types_forms pessoa_types_zones pessoa_client
   PRIVATE_LINK pessoa_types_md5 pessoa_pg_query pessoa_re2 Boost::headers fmt::fmt)

@@ -222,19 +222,6 @@ class Ending(Types):
         self.gives("SELECT count(DISTINCT id), max(data) FROM {t}", "1,/w==", guessed="2,AA==")
         self.gives(rf"SELECT data FROM t WHERE id = '{name.replace('-', '')}' AND data = '\xff' AND ok = 'yes'", "/w==")
 
-    def test_a_division_of_integers_keeps_its_fraction_and_shows_both_casts(self):
-        self.twins("t", [(4, "1"), (5, "2")], qty=INTEGER, price="decimal")
-        for division, form, whole, exact in (("qty / 2", "sum({})", 4, "4.5"), ("sum(qty) / count(*)", "{}", 4, "4.5"),
-                                             ("(qty + 1) / qty", "max({})", 1, "1.25")):
-            cells, said = self.answer(f"SELECT {form.format(division)}, {form.format(division)} AS again FROM t")
-            self.assertEqual(Decimal(cells.split(",")[0]), Decimal(exact))
-            self.assertEqual(said.count("PostgreSQL would drop"), 1, said)
-            for cast, expected in zip(re.search("write (.*) to drop it, or (.*) to keep it", said).groups(), (whole, exact)):
-                cells, said = self.answer(f"SELECT {form.format(cast)} FROM t")
-                self.assertEqual((Decimal(cells), said), (Decimal(expected), ""), cast)
-        for statement in "SELECT qty / 2 FROM plain_t", "SELECT price / 2, qty / 2.0, qty / price FROM t":
-            self.assertEqual(self.answer(statement)[1], "")
-
     def test_a_column_of_one_described_source_needs_no_alias(self):
         self.twins("orders", [(1, 7, "2.50")], id=INTEGER, customer=INTEGER, amount="decimal")
         self.table("customers", [("7", {"id": 7, "land": "PT", "extra": "x"})])
@@ -307,12 +294,11 @@ class Continuous(Types):
         self.await_groups({"sql-out": 1})
         self.assertEqual(sorted(row["code"] for _, row in self.await_written("out", 2)), ["1.1", "2"])
 
-    def test_it_tells_of_misfits_and_of_a_division(self):
+    def test_it_tells_of_misfits(self):
         self.twins("t", [(5,), ("5.5",)], qty=INTEGER)
         worker = self.insert("INSERT INTO out SELECT qty / 2 AS half FROM t")
-        self.assertEqual([row["half"] for _, row in self.await_written("out", 2)], [Decimal("2.5"), Decimal("2.75")])
+        self.assertEqual([row["half"] for _, row in self.await_written("out", 2)], [2, Decimal("2.75")])
         self.await_log(worker, "are read as without one: 1 so far")
-        self.assertEqual(worker.log().count("PostgreSQL would drop"), 1)
 
     def test_an_added_label_fits_the_state_and_another_order_does_not(self):
         self.priorities("low", "high", a="high", b="low")

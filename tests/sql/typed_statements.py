@@ -1,7 +1,6 @@
 """Random continuous queries over the tables of typed_tables.py. They rely on the columns' types, and cast nothing to state them.
 
-Integers are never divided: the manual promises a fraction there, which PostgreSQL drops. No constant is declared as `timestamp`,
-which is refused.
+No constant is declared as `timestamp`, which is refused.
 """
 from dataclasses import dataclass
 
@@ -92,7 +91,8 @@ class Expressions:
     def integer(self, depth):
         one = self.value("integer", depth)
         return self.pick(lambda: f"({one} {self.pick('+', '-')} {self.operand('integer', depth)})", f"({one} * {self.rng.randint(2, 9)})",
-                         f"({one} % {self.rng.randint(2, 5)})", f"abs({one})", lambda: f"length({self.value('text', depth)})",
+                         f"({one} {self.pick('%', '/')} {self.rng.randint(2, 5)})", f"abs({one})",
+                         lambda: f"length({self.value('text', depth)})",
                          lambda: f"({self.value('date', depth)} - {self.value('date', depth)})")
 
     def numeric(self, depth):

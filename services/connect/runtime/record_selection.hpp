@@ -13,6 +13,9 @@ class record_selection {
 public:
   virtual ~record_selection() = default;
 
+  // For a connector that began under an earlier release, before the other calls: they then block if its results would change.
+  virtual void keep_former_results() = 0;
+
   // Before a sink reads the topic. `deletes`: its destination applies tombstones.
   virtual result<void> open_input(const client::topic_info& topic, bool deletes) = 0;
   // Before records that a sink has read are decoded and applied, since the topic's description may have changed.

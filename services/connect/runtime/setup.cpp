@@ -213,6 +213,8 @@ routine<stored_state> register_connector(context& shared) {
   const auto name = home.topic.info.name;
   PESSOA_AWAIT_TRY(auto stored, read_state(shared));
   PESSOA_CO_CHECK(check_state_topic(home.topic.info, stored, of));
+  if (of.selection && !stored.type.empty() && stored.rules < rules_for_whole_quotients)
+    of.selection->keep_former_results();
   const auto same = check_same_settings(stored, of);
   if (!same) {
     PESSOA_AWAIT(const auto group, cluster.call<client::group_description>(

@@ -32,7 +32,9 @@ inline constexpr std::string_view deletion_mark_prefix = "began/";
 inline constexpr std::string_view input_prefix = "input/", replacement_warning_prefix = "replaced/";
 
 // A connector keeps the number with which it began. With 0, it may have written topics whose ids it has not stored.
-inline constexpr int32_t rules_for_replaced_inputs = 1, current_rules = rules_for_replaced_inputs;
+// Before 2, its `select` may have computed other results (sql::find_changed_results).
+inline constexpr int32_t rules_for_replaced_inputs = 1, rules_for_whole_quotients = 2,
+                         current_rules = rules_for_whole_quotients;
 
 // Of one task of a source, to one topic.
 struct last_writes {

@@ -9,6 +9,7 @@
 #include "services/sql/planner/read_columns.hpp"
 
 #include <algorithm>
+#include <atomic>
 
 namespace pessoa::connect {
 
@@ -49,6 +50,8 @@ public:
     for (auto& [name, topic] : topics_)
       if (!topic.records.find_misspelling()) warn(topic.records.take_warnings(true));
   }
+
+  void keep_former_results() override { keeps_former_results_ = true; }
 
   result<void> open_input(const client::topic_info& info, bool deletes) override {
     PESSOA_TRY(auto* topic, open(info.name, info.id, client::is_compacted(info)));
@@ -170,6 +173,13 @@ private:
     }
   };
 
+  [[nodiscard]] result<void> check_results(const select_statement& of) const {
+    if (!keeps_former_results_ || !of.since_former_release) return {};
+    return blocked("the connector began before release 0.7, and the results of its select would change: "
+                       + of.since_former_release->cause,
+                   of.since_former_release->remedy);
+  }
+
   // The connector's log is standard error.
   void warn(const notes& warnings) {
     for (const auto& each : warnings)
@@ -183,6 +193,7 @@ private:
       if (text == rules_.texts.end())
         return blocked("select has no statement for topic " + name, remedy_for_unselected(name));
       PESSOA_TRY(auto statement, compile_select(text->second, rules_.zone, name));
+      PESSOA_CHECK(check_results(statement));
       topics_.erase(name);
       at = topics_.try_emplace(name, std::move(statement)).first;
     }
@@ -215,6 +226,7 @@ private:
       return blocked(joined("select does not fit the description of topic ", name, ", at its ",
                             statement.error().message),
                      statement.error().hint + "; then restart the worker");
+    PESSOA_CHECK(check_results(*statement));
     std::set<std::string> read;
     for (const auto& plan : {statement->values, statement->key}) {
       if (!plan) continue;
@@ -308,6 +320,7 @@ private:
   std::shared_ptr<record_conversion> conversion_;
   std::map<std::string, open_topic> topics_;
   std::set<std::string> warned_;
+  std::atomic<bool> keeps_former_results_ = false; // the worker's thread sets it
 };
 
 } // namespace

@@ -113,6 +113,9 @@ compile_select(const std::string& text, const types::time_zone& zone, const std:
   PESSOA_TRY(out.values, sql::make_plan(parsed, options));
   if (const auto why = find_clash_with_star(*out.values, first.value.position))
     return sql::explain(*why, parsed);
+  auto operations = out.values->operations;
+  if (out.key) operations.insert_range(out.key->operations);
+  out.since_former_release = sql::find_changed_results(operations, parsed);
   out.reads_position =
       !reads_only(*out.values, is_no_position) || (out.key && !reads_only(*out.key, is_no_position));
   return out;

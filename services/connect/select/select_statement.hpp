@@ -22,6 +22,7 @@ struct select_statement {
   std::string key_text;                    // its expression in a normal form
   value_form form = value_form::object;
   std::set<std::string> computed; // the names of the results that are more than a column
+  std::optional<sql::changed_results> since_former_release;
   bool filters = false;
   bool key_reads_only_key = true; // so a tombstone gets the same new key as its row
   bool drops_keys = false;        // NULL AS _key

@@ -35,12 +35,22 @@ value compute_integers(char sign, const value& a, const value& b) {
   return static_cast<int64_t>(out);
 }
 
+// Of described integers, which compute as numeric. A misfit such as 5.5 keeps its fraction.
+value divide_whole_numbers(char /*sign*/, const value& a, const value& b) {
+  const auto &left = std::get<decimal>(a), &right = std::get<decimal>(b);
+  if (left.scale() == 0 && right.scale() == 0 && left.units() && right.units() > 0)
+    return decimal{*left.units() / *right.units()};
+  if (left.rounded(0).compare(left) != 0 || right.rounded(0).compare(right) != 0) return left / right;
+  return ((left + -(left % right)) / right).rounded(0);
+}
+
 value compute_decimals(char sign, const value& a, const value& b) {
   return compute(sign, std::get<decimal>(a), std::get<decimal>(b));
 }
 
 // Months and then days keep the local time of day, and the rest follows them.
 value move_time(char sign, time_value time, types::interval_value span, const types::time_zone& zone) {
+  if (is_infinite(time.micros)) return time;
   const int64_t direction = sign == '-' ? -1 : 1;
   for (const bool by_months : {true, false}) {
     const auto count = direction * (by_months ? span.months : span.days);
@@ -48,13 +58,16 @@ value move_time(char sign, time_value time, types::interval_value span, const ty
     const auto offset = zone.offset_at(time.micros),
                day = types::floor_div(time.micros + offset, types::micros_per_day);
     const __int128_t days = by_months ? add_months(day, count) - day : count;
-    time.micros = zone.to_utc(make_time(time.micros + days * types::micros_per_day).micros + offset);
+    time.micros = zone.to_utc(make_any_time(time.micros + days * types::micros_per_day).micros + offset);
   }
-  return make_time(time.micros + direction * span.clock_micros());
+  return make_any_time(time.micros + direction * span.clock_micros());
 }
 
 value subtract_times(char /*sign*/, const value& a, const value& b) {
-  return types::interval_in_days(std::get<time_value>(a).micros - std::get<time_value>(b).micros);
+  const auto later = std::get<time_value>(a).micros, earlier = std::get<time_value>(b).micros;
+  if (is_infinite(later) || is_infinite(earlier)) throw data_error{"infinite times cannot be subtracted"};
+  const auto micros = __int128_t{later} - earlier;
+  return make_interval(micros, static_cast<int64_t>(micros / types::micros_per_day), 0);
 }
 
 value compute_interval(char sign, const value& a, const value& b) {
@@ -80,18 +93,21 @@ value scale_interval(char sign, const value& a, const value& b) {
                        make_integer(month_days + -loose_days) / 30);
 }
 
-int64_t midnight_of(const value& date) {
-  return types::parse_calendar_time(std::get<std::string>(date)).value().micros;
+time_value midnight_of(const value& date) {
+  const auto day = day_of_date(date);
+  return is_infinite(day) ? time_value{day} : make_any_time(__int128_t{day} * types::micros_per_day);
 }
 
 value subtract_dates(char /*sign*/, const value& a, const value& b) {
-  return (midnight_of(a) - midnight_of(b)) / types::micros_per_day;
+  const auto later = day_of_date(a), earlier = day_of_date(b);
+  if (is_infinite(later) || is_infinite(earlier)) throw data_error{"infinite dates cannot be subtracted"};
+  return later - earlier;
 }
 
 value move_date(char sign, const value& a, const value& b) {
   if (std::holds_alternative<int64_t>(a)) return move_date(sign, b, a);
-  return make_date(
-      compute<__int128_t>(sign, midnight_of(a), __int128_t{std::get<int64_t>(b)} * types::micros_per_day));
+  const auto day = day_of_date(a);
+  return is_infinite(day) ? a : date_of_day(compute<__int128_t>(sign, day, std::get<int64_t>(b)));
 }
 
 struct signature {
@@ -133,8 +149,7 @@ bool fits(const expression& operand, type wanted) {
 std::optional<expression> wall_clock_of(const expression& operand) {
   if (operand.wall_clock) return expression{type::timestamp, operand.wall_clock};
   if (operand.of != type::date) return std::nullopt;
-  return make_strict(type::timestamp, {operand},
-                     [](auto& given) { return time_value{midnight_of(given[0])}; });
+  return make_strict(type::timestamp, {operand}, [](auto& given) { return midnight_of(given[0]); });
 }
 
 // As in PostgreSQL, the zone applies only to the result: 9 hours after a date's start it is always 9 o'clock.
@@ -158,26 +173,45 @@ std::optional<expression> compile_on_wall_clock(char sign, const signature& form
                                      std::get<types::interval_value>(given[1]), utc);
                   });
   auto out = make_strict(type::timestamp, {moved}, [zone = compiler.zone()](auto& given) {
-    return make_time(zone.to_utc(std::get<time_value>(given[0]).micros));
+    const auto local = std::get<time_value>(given[0]);
+    return is_infinite(local.micros) ? local : make_any_time(zone.to_utc(local.micros));
   });
   out.wall_clock = moved.evaluate;
   return out;
 }
 
 // Described numbers stay members, so that they compute as numeric. Only the days beside a date are integers.
-void apply_described_types(char sign, expressions& arguments, const expression_compiler& compiler) {
-  const bool subtracts_clocks = sign == '-' && arguments.size() == 2
-                                && family_of(arguments[0]) == type_family::clock
-                                && family_of(arguments[1]) == type_family::clock;
-  for (auto& each : arguments) {
-    if (subtracts_clocks)
-      each.described =
-          std::make_shared<const types::data_type>(types::data_type{.kind = types::data_kind::interval});
-    each = with_time_type(std::move(each), compiler);
-  }
+void apply_described_types(expressions& arguments, const expression_compiler& compiler) {
+  for (auto& each : arguments)
+    each = with_time_type(clock_as_interval(std::move(each)), compiler);
   for (auto& each : arguments)
     if (integer_bits_of(each) > 0 && std::ranges::count(arguments, type::date, &expression::of) > 0)
       each = compiler.coerce(std::move(each), type::bigint);
+}
+
+// A described time of day plus or minus an interval. Behind a minus, PostgreSQL takes a string for a time of day.
+bool moves_clock(char sign, const expressions& arguments) {
+  if (arguments.size() != 2 || (sign != '+' && sign != '-')) return false;
+  const auto moves = [sign](const expression& clock, const expression& by) {
+    return family_of(clock) == type_family::clock
+           && (by.of == type::interval || family_of(by) == type_family::interval
+               || (by.of == type::literal && sign == '+'));
+  };
+  return moves(arguments[0], arguments[1]) || (sign == '+' && moves(arguments[1], arguments[0]));
+}
+
+expression compile_moved_clock(char sign, expressions arguments, const expression_compiler& compiler) {
+  apply_described_types(arguments, compiler);
+  for (auto& each : arguments)
+    each = compiler.coerce(std::move(each), type::interval);
+  auto out = make_strict(type::member, std::move(arguments), [sign](auto& given) {
+    const auto micros = compute<__int128_t>(sign, std::get<types::interval_value>(given[0]).micros,
+                                            std::get<types::interval_value>(given[1]).micros);
+    constexpr auto day = types::micros_per_day;
+    return types::format_interval({static_cast<int64_t>((micros % day + day) % day)});
+  });
+  out.described = std::make_shared<const types::data_type>(types::data_type{.kind = types::data_kind::time});
+  return out;
 }
 
 } // namespace
@@ -193,7 +227,8 @@ expression compile_arithmetic(const syntax& node, expressions arguments,
   const bool may_remove = sign == '-' && arguments.size() == 2 && may_be_json_tree(arguments[0]);
   if (may_remove && (is_json_tree(arguments[0]) || is_json(arguments[0]) || is_json(arguments[1])))
     return compile_removal(std::move(arguments), compiler);
-  apply_described_types(sign, arguments, compiler);
+  if (moves_clock(sign, arguments)) return compile_moved_clock(sign, std::move(arguments), compiler);
+  apply_described_types(arguments, compiler);
   if (arguments.size() == 1)
     arguments.insert(arguments.begin(), arguments[0].of == type::interval
                                             ? make_constant(type::interval, types::interval_value{})
@@ -218,11 +253,17 @@ expression compile_arithmetic(const syntax& node, expressions arguments,
             return move_time(sign, std::get<time_value>(given[time]),
                              std::get<types::interval_value>(given[1 - time]), zone);
           });
-    auto out = make_strict(each.result, std::move(arguments), [sign, apply = each.apply](auto& given) {
-      return apply(sign, given[0], given[1]);
-    });
-    if (each.result == type::numeric) out.integer_bits = integer_bits;
-    if (sign == '/' && out.integer_bits > 0) compiler.note_division(node);
+    const bool divides_numbers = sign == '/' && is_number(each.result);
+    const bool divides_described = divides_numbers && each.result == type::numeric && integer_bits > 0;
+    auto out = make_strict(each.result, std::move(arguments),
+                           [sign, apply = divides_described ? divide_whole_numbers : each.apply](
+                               auto& given) { return apply(sign, given[0], given[1]); });
+    if (is_number(each.result)) out.integer_bits = has_date ? 32 : integer_bits;
+    using enum typed_operation::meaning;
+    if (divides_numbers)
+      compiler.operations()[node.position] = {to_text(node), divides_described ? divides_described_integers
+                                                             : each.result == type::bigint ? divides_integers
+                                                                                           : keeps_fraction};
     return out;
   }
   if (may_remove && (arguments[1].of == type::literal || arguments[1].of == type::text))

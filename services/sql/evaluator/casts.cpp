@@ -61,7 +61,7 @@ public:
 
   decimal operator()(const decimal& number) const {
     auto out = number.rounded(scale_);
-    if (out.compare(limit_) >= 0 || out.compare(-limit_) <= 0)
+    if (!out.is_nan() && (out.compare(limit_) >= 0 || out.compare(-limit_) <= 0))
       throw data_error{describe(number) + " does not fit the precision of its cast"};
     return out;
   }
@@ -92,8 +92,8 @@ expression compile_cast(const syntax& node, expressions arguments, const express
   const bool spells_day = target.of == type::date && from != type::member;
   // A member is a number however it is written; text must spell an integer, as in PostgreSQL.
   const bool needs_digits = target.of == type::bigint && (from == type::text || from == type::literal);
-  const converter to_type{target.of, compiler.zone(), arguments[0].label};
-  return make_strict(target.of, std::move(arguments), [=, max = target.max](auto& given) -> value {
+  const converter to_type{arguments[0], target.of, compiler.zone()};
+  auto cast = make_strict(target.of, std::move(arguments), [=, max = target.max](auto& given) -> value {
     auto operand = as_spelt(std::move(given[0]));
     if (to_type.to == type::bigint && !needs_digits)
       if (const auto word = to_text(operand); word == "true" || word == "false")
@@ -110,6 +110,8 @@ expression compile_cast(const syntax& node, expressions arguments, const express
       throw data_error{describe(out) + " does not fit the integer type of its cast"};
     return limits && !is_null(out) ? (*limits)(std::get<decimal>(out)) : out;
   });
+  if (target.of == type::bigint) cast.integer_bits = target.max > INT32_MAX ? 64 : 32;
+  return cast;
 }
 
 } // namespace pessoa::sql

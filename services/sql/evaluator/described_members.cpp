@@ -321,16 +321,20 @@ expression with_time_type(expression of, const expression_compiler& compiler) {
   if (of.described->has_zone) return out;
   wrap(of,
        [local = cell_type{of.described, compiler.zone()},
-        to_time = converter{type::timestamp, compiler.zone(), of.label}](const value& cell) -> value {
-         if (const auto key = local.read(cell); key && std::holds_alternative<time_value>(*key))
-           return make_time(std::get<time_value>(*key).micros);
-         const auto moment = to_time(cell);
-         if (is_null(moment)) return {};
+        to_time = converter{of, type::timestamp, compiler.zone()}](const value& cell) -> value {
+         if (const auto key = local.read(cell); key && std::holds_alternative<time_value>(*key)) return *key;
+         auto moment = to_time(cell);
+         if (is_null(moment) || is_infinite(std::get<time_value>(moment).micros)) return moment;
          const auto micros = std::get<time_value>(moment).micros;
-         return make_time(micros + to_time.zone.offset_at(micros));
+         return make_any_time(micros + to_time.zone.offset_at(micros));
        });
   out.wall_clock = std::move(of.evaluate);
   return out;
+}
+
+expression clock_as_interval(expression of) {
+  if (family_of(of) == type_family::clock) of.described = make_type({.kind = types::data_kind::interval});
+  return of;
 }
 
 expression make_byte_count(expression of, const expression_compiler& compiler) {

@@ -47,6 +47,8 @@ std::optional<cell_type> order_of(const expression& of, const types::time_zone& 
 
 // A described date, timestamp or interval with its SQL type, for arithmetic. Any other expression as it is.
 expression with_time_type(expression of, const expression_compiler& compiler);
+// A described time of day as the interval since midnight. Any other expression as it is.
+expression clock_as_interval(expression of);
 // length() of a member. Requires: it is described as bytes.
 expression make_byte_count(expression of, const expression_compiler& compiler);
 // Its bytes as text, which need not be UTF-8. Requires: it is described as bytes.

@@ -1,7 +1,6 @@
 #include "services/sql/evaluator/expression.hpp"
 
 #include "services/sql/evaluator/described_members.hpp"
-#include "services/sql/evaluator/integer_division.hpp"
 #include "services/sql/evaluator/operators.hpp"
 #include "services/types/time_text.hpp"
 
@@ -19,6 +18,7 @@ expression folded(expression of, bool is_unreachable = false) {
     auto out = make_constant(of.of, of.evaluate({}));
     out.position = of.position;
     out.described = of.described;
+    out.integer_bits = of.integer_bits;
     if (of.wall_clock) out.wall_clock = make_constant(of.of, of.wall_clock({})).evaluate;
     return out;
   } catch (const data_error& e) {
@@ -77,10 +77,11 @@ bool decides_result(const syntax& node, const expression& argument) {
 
 // RFC 3339 has no offsets with seconds, which some zones had long ago.
 std::string format_in_zone(int64_t micros, const types::time_zone& zone) {
+  if (is_infinite(micros)) return format_time(micros);
   const auto offset = zone.offset_at(micros), local = micros + offset;
   if (offset == 0 || offset % types::micros_per_minute != 0 || local < types::time_micros_min
       || local > types::time_micros_max)
-    return types::format_rfc3339(micros);
+    return format_time(micros);
   auto out = types::format_rfc3339(local);
   out.back() = offset < 0 ? '-' : '+';
   return out + types::format_interval({std::abs(offset)}).substr(0, std::string_view{"01:00"}.size());
@@ -104,9 +105,14 @@ bool all_hold(const expressions& conditions, const row& in) {
   return std::ranges::all_of(conditions, [&in](const auto& each) { return each.holds(in); });
 }
 
+converter::converter(const expression& from, type wanted, types::time_zone in)
+    : to(wanted), zone(std::move(in)), label(from.label),
+      reads_specials(from.of == type::literal || from.of == type::date
+                     || family_of(from) == type_family::number || family_of(from) == type_family::calendar) {}
+
 value converter::operator()(const value& from) const {
   try {
-    return convert(from, to, zone);
+    return (reads_specials ? convert_with_specials : convert)(from, to, zone);
   } catch (const data_error& e) {
     if (label.empty()) throw;
     throw data_error{label + ": " + e.what()};
@@ -154,10 +160,6 @@ void expression_compiler::count_constant(const expression& constant) const {
                   "shorten them"};
 }
 
-void expression_compiler::note_division(const syntax& node) const {
-  if (division_notice_->empty()) *division_notice_ = explain_division(node);
-}
-
 expression expression_compiler::spell_time(expression from) const {
   if (from.of != type::timestamp || rules_ < rule_set::second) return from;
   return make_strict(type::text, {std::move(from)}, [zone = zone_](auto& given) {
@@ -179,8 +181,9 @@ expression expression_compiler::coerce(expression from, type to) const {
   // A constant has the day that it spells, whatever its offset.
   if (from.of == type::literal && to == type::date)
     from.evaluate = make_constant(type::literal, spelt_day(to_text(from.evaluate({})))).evaluate;
-  auto evaluate = [read = std::move(from.evaluate),
-                   to_type = converter{to, zone_, from.label}](const row& in) { return to_type(read(in)); };
+  auto evaluate = [read = std::move(from.evaluate), to_type = converter{from, to, zone_}](const row& in) {
+    return to_type(read(in));
+  };
   return folded({to, std::move(evaluate), from.is_constant, from.position, std::move(from.label)});
 }
 

@@ -3,6 +3,7 @@
 // Compiling throws refusal; evaluating throws data_error. An expression has no state, so any thread may evaluate it.
 #pragma once
 
+#include "services/sql/evaluator/typed_operations.hpp"
 #include "services/sql/parser/syntax.hpp"
 #include "services/sql/values/rule_set.hpp"
 #include "services/sql/values/value.hpp"
@@ -56,7 +57,8 @@ struct expression {
   std::function<value(const row&)> wall_clock = {};
   // Of a member that passes on the values of described columns unchanged: their type. Else null.
   std::shared_ptr<const types::data_type> described = {};
-  int32_t integer_bits = 0; // of a numeric that is computed from described integers; see integer_division.hpp
+  // Of a numeric that is computed from described integers, or of a bigint that has fewer; see integer_division.hpp.
+  int32_t integer_bits = 0;
 
   void note_conversion(type to) const {
     for (const auto& each : members)
@@ -89,9 +91,12 @@ std::string format_in_zone(int64_t micros, const types::time_zone& zone);
 
 // Converts as convert() does, and names the column in its errors.
 struct converter {
+  converter(const expression& from, type wanted, types::time_zone in);
+
   type to;
   types::time_zone zone;
   std::string label;
+  bool reads_specials; // see convert_with_specials()
   value operator()(const value& from) const;
 };
 
@@ -114,9 +119,8 @@ public:
   // For an operand that becomes text: a time is spelt in the zone, and any other stays as it is.
   [[nodiscard]] expression spell_time(expression from) const;
 
-  // Keeps the first for the user.
-  void note_division(const syntax& node) const;
-  [[nodiscard]] const std::string& division_notice() const { return *division_notice_; }
+  // Those that it has compiled so far.
+  [[nodiscard]] typed_operations& operations() const { return *operations_; }
 
   [[nodiscard]] const types::time_zone& zone() const { return zone_; }
   [[nodiscard]] const std::optional<int64_t>& now_micros() const { return now_micros_; }
@@ -131,7 +135,7 @@ private:
   rule_set rules_;
   resolver resolve_;
   std::shared_ptr<size_t> constant_bytes_ = std::make_shared<size_t>(); // of the texts that it has computed
-  std::shared_ptr<std::string> division_notice_ = std::make_shared<std::string>();
+  std::shared_ptr<typed_operations> operations_ = std::make_shared<typed_operations>();
   bool is_unreachable_ = false; // it compiles a branch that constants rule out
 };
 

@@ -60,7 +60,8 @@ expression compile_to_char(const syntax& node, expression from, const std::strin
   auto time = from.wall_clock ? expression{type::timestamp, from.wall_clock}
                               : compiler.coerce(std::move(from), type::timestamp);
   return make_strict(type::text, {std::move(time)}, [format, zone](auto& given) {
-    return print_time(format, std::get<time_value>(given[0]).micros, zone);
+    const auto micros = std::get<time_value>(given[0]).micros;
+    return is_infinite(micros) ? value{} : print_time(format, micros, zone);
   });
 }
 

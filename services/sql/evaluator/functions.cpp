@@ -66,6 +66,8 @@ value apply_substring(strict_arguments& given) {
   return substring(text_at(given, 0), *integer_at(given, 1), integer_at(given, 2));
 }
 value apply_to_timestamp(strict_arguments& given) {
+  if (const auto infinite = number_in(given).is_finite() ? std::nullopt : parse_infinity(to_text(given[0])))
+    return time_value{*infinite};
   return make_time(make_integer(number_in(given) * decimal{types::micros_per_second}));
 }
 
@@ -143,12 +145,15 @@ expression compile_plain(const plain_function& called, const syntax& node, expre
   if (node.name == "md5" && family_of(arguments[0]) == type_family::bytes)
     arguments[0] = make_raw_bytes(std::move(arguments[0]), compiler);
   const bool keeps_bigint = node.name == "abs" && arguments[0].of == type::bigint;
-  const auto integer_bits = node.name == "abs" ? integer_bits_of(arguments[0]) : 0;
+  const auto integer_bits = node.name == "abs"      ? integer_bits_of(arguments[0])
+                            : node.name == "length" ? 32
+                                                    : 0;
   for (size_t i = 0; i < count; ++i)
     arguments[i] = compiler.coerce(std::move(arguments[i]), called.parameters[i]);
   auto out = make_strict(called.result, std::move(arguments), called.apply);
+  if (keeps_bigint) out = compiler.coerce(std::move(out), type::bigint);
   out.integer_bits = integer_bits;
-  return compiler.coerce(std::move(out), keeps_bigint ? type::bigint : called.result);
+  return out;
 }
 
 expression compile_substring_by_pattern(expressions arguments, const expression_compiler& compiler) {
@@ -166,7 +171,7 @@ expression compile_time_field(const syntax& node, expressions arguments,
   const bool truncates = node.name == "date_trunc";
   if (arguments.size() != 2) refuse_arguments(node, "date_trunc('day', at) or extract(hour from at)");
   const auto field = constant_text(arguments[0], "the field");
-  arguments[1] = with_time_type(std::move(arguments[1]), compiler);
+  arguments[1] = with_time_type(clock_as_interval(std::move(arguments[1])), compiler);
   if (!truncates && arguments[1].of == type::interval) {
     const auto apply = find_interval_field(field);
     if (!apply)

@@ -1,4 +1,4 @@
-// Finds the divisions that keep their fraction here, and that PostgreSQL would do on integers.
+// Finds the numbers that are integers in PostgreSQL, so that their quotient has no fraction.
 #pragma once
 
 #include "services/sql/evaluator/expression.hpp"
@@ -9,8 +9,5 @@ namespace pessoa::sql {
 int32_t integer_bits_of(const expression& of);
 // The same for the result of arithmetic on the operands, or of a choice among them.
 int32_t integer_bits_of(const expressions& operands);
-
-// The text for the user, with both casts. Requires: the node is a division.
-std::string explain_division(const syntax& node);
 
 } // namespace pessoa::sql

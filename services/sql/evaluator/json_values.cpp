@@ -254,7 +254,7 @@ expression compile_json_function(const syntax& node, expressions arguments,
   return node.name == "to_jsonb" ? cast_to_json(std::move(out), true, compiler) : out;
 }
 
-std::optional<expression> compile_json_concatenation(const expressions& arguments,
+std::optional<expression> compile_json_concatenation(const syntax& node, const expressions& arguments,
                                                      const expression_compiler& compiler) {
   const auto &left = arguments[0], &right = arguments[1];
   const bool is_certain = is_json(left) || is_json(right);
@@ -267,6 +267,8 @@ std::optional<expression> compile_json_concatenation(const expressions& argument
   if (!is_certain && !std::ranges::any_of(arguments, is_tree_constant)
       && !std::ranges::all_of(arguments, is_json_tree))
     return std::nullopt;
+  if (!is_certain)
+    compiler.operations()[node.position] = {to_text(node), typed_operation::meaning::merges_json};
   expressions operands;
   for (const auto& each : arguments)
     operands.push_back(is_certain ? cast_to_json(each, false, compiler) : each);

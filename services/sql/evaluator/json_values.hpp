@@ -29,7 +29,7 @@ inline constexpr std::string_view json_functions =
 expression compile_json_function(const syntax& node, expressions arguments,
                                  const expression_compiler& compiler);
 // || on JSON. None if the operands are joined as text.
-std::optional<expression> compile_json_concatenation(const expressions& arguments,
+std::optional<expression> compile_json_concatenation(const syntax& node, const expressions& arguments,
                                                      const expression_compiler& compiler);
 // - on JSON.
 expression compile_removal(expressions arguments, const expression_compiler& compiler);

@@ -1,6 +1,7 @@
 // A moment as the calendar and the clock of a zone show it.
 #pragma once
 
+#include "services/sql/values/calendar.hpp"
 #include "services/types/time_text.hpp"
 #include "services/types/time_zone.hpp"
 
@@ -8,13 +9,15 @@
 
 namespace pessoa::sql {
 
-struct local_time {
-  local_time(int64_t utc_micros, const types::time_zone& zone) : offset(zone.offset_at(utc_micros)) {
-    const auto micros = utc_micros + offset, days = types::floor_div(micros, types::micros_per_day);
-    day = std::chrono::sys_days{std::chrono::days{days}};
-    date = day;
-    clock = micros - days * types::micros_per_day;
-  }
+// Its std::chrono days and years are those of calendar_day::date.
+struct local_time : calendar_day {
+  // Requires: the time is finite.
+  local_time(int64_t utc_micros, const types::time_zone& zone)
+      : local_time(utc_micros, zone.offset_at(utc_micros)) {}
+  local_time(int64_t utc_micros, int64_t offset_micros)
+      : calendar_day(types::floor_div(utc_micros + offset_micros, types::micros_per_day)),
+        offset(offset_micros), day(date), clock(utc_micros + offset - days_of(day) * types::micros_per_day) {}
+
   [[nodiscard]] int64_t month() const { return static_cast<unsigned>(date.month()); }
   [[nodiscard]] int64_t day_of_year() const { return (day - first_of(1)).count() + 1; }
   [[nodiscard]] int64_t iso_weekday() const { return std::chrono::weekday{day}.iso_encoding(); }
@@ -24,14 +27,16 @@ struct local_time {
   }
   // A week belongs to the year of its Thursday.
   [[nodiscard]] std::chrono::sys_days thursday() const { return monday() + std::chrono::days{3}; }
-  [[nodiscard]] std::chrono::year iso_year() const { return std::chrono::year_month_day{thursday()}.year(); }
+  [[nodiscard]] int64_t iso_year() const { return calendar_day{days_of(thursday())}.year(); }
   [[nodiscard]] int64_t iso_week() const {
-    return (thursday() - std::chrono::sys_days{iso_year() / 1 / 1}).count() / 7 + 1;
+    return (thursday() - std::chrono::sys_days{std::chrono::year_month_day{thursday()}.year() / 1 / 1})
+                   .count()
+               / 7
+           + 1;
   }
 
   int64_t offset; // local time minus UTC, in microseconds
   std::chrono::sys_days day;
-  std::chrono::year_month_day date;
   int64_t clock; // microseconds since midnight
 };
 

@@ -45,8 +45,8 @@ class comparand {
 public:
   comparand(const expression& left, const expression& right, relation tested, size_t position,
             const expression_compiler& compiler)
-      : orders_(tested != relation::equal), to_type_{comparison_type(left, right, orders_, position),
-                                                     compiler.zone(), left.label},
+      : orders_(tested != relation::equal), to_type_{left, comparison_type(left, right, orders_, position),
+                                                     compiler.zone()},
         converts_left_(is_typed(to_type_.to) && left.of != to_type_.to),
         converts_codes_(compiler.rules() < rule_set::third),
         typed_(typed_comparison::find(left, right, orders_, compiler.zone())),
@@ -267,8 +267,9 @@ expression compile_test(const syntax& node, expressions arguments, const express
           }};
 }
 
-expression compile_concatenation(const syntax&, expressions arguments, const expression_compiler& compiler) {
-  if (auto json = compile_json_concatenation(arguments, compiler)) return std::move(*json);
+expression compile_concatenation(const syntax& node, expressions arguments,
+                                 const expression_compiler& compiler) {
+  if (auto json = compile_json_concatenation(node, arguments, compiler)) return std::move(*json);
   for (auto& each : arguments) {
     each.note_conversion(type::text);
     each = without_padding(compiler.spell_time(std::move(each)));

@@ -53,7 +53,7 @@ bool add_if_it_fits(decimal& total, const decimal& amount) {
 
 // A sum that is too large for a while is kept in several parts.
 void add_number(partial_sums& sums, const decimal& number, int64_t sign) {
-  const auto amount = sign < 0 ? -number : number;
+  const auto amount = sign < 0 && number.is_finite() ? -number : number;
   bool is_added = false;
   int64_t count = sign;
   for (auto& each : sums) {

@@ -18,6 +18,11 @@ std::string singular(const std::string& field) {
   return name;
 }
 
+// 1 BC is -1.
+decimal year_with_era(int64_t year) { return decimal{year < 1 ? year - 1 : year}; }
+
+decimal infinity_like(int64_t micros) { return decimal::parse_special(format_time(micros)).value(); }
+
 } // namespace
 
 time_function find_truncation(const std::string& field, const types::time_zone& zone) {
@@ -35,13 +40,15 @@ time_function find_truncation(const std::string& field, const types::time_zone& 
   const auto name = singular(field);
   if (const auto unit = units.find(name); unit != units.end())
     return [zone, unit = unit->second](int64_t micros) {
-      return make_time(micros - local_time{micros, zone}.clock % unit);
+      return is_infinite(micros) ? time_value{micros}
+                                 : make_any_time(micros - local_time{micros, zone}.clock % unit);
     };
   const auto found = first_days.find(name);
   if (found == first_days.end()) return {};
   return [zone, first_day = found->second](int64_t micros) {
-    return make_time(
-        zone.to_utc(first_day({micros, zone}).time_since_epoch().count() * types::micros_per_day));
+    if (is_infinite(micros)) return time_value{micros};
+    const local_time at{micros, zone};
+    return make_any_time(zone.to_utc(at.days_of(first_day(at)) * types::micros_per_day));
   };
 }
 
@@ -65,13 +72,18 @@ time_function find_extraction(const std::string& field, const types::time_zone& 
       {"week", [](const local_time& at) { return decimal{at.iso_week()}; }},
       {"month", [](const local_time& at) { return decimal{at.month()}; }},
       {"quarter", [](const local_time& at) { return decimal{(at.month() + 2) / 3}; }},
-      {"isoyear", [](const local_time& at) { return decimal{static_cast<int>(at.iso_year())}; }},
-      {"year", [](const local_time& at) { return decimal{static_cast<int>(at.date.year())}; }}};
+      {"isoyear", [](const local_time& at) { return year_with_era(at.iso_year()); }},
+      {"year", [](const local_time& at) { return year_with_era(at.year()); }}};
   const auto name = singular(field);
-  if (name == "epoch") return [](int64_t micros) { return decimal{micros, 6}; };
+  if (name == "epoch")
+    return [](int64_t micros) { return is_infinite(micros) ? infinity_like(micros) : decimal{micros, 6}; };
   const auto found = fields.find(name);
   if (found == fields.end()) return {};
-  return [zone, extract = found->second](int64_t micros) { return extract({micros, zone}); };
+  // The fields that repeat have no value at infinity.
+  return [zone, extract = found->second, grows = name.ends_with("year")](int64_t micros) -> value {
+    if (!is_infinite(micros)) return extract({micros, zone});
+    return grows ? infinity_like(micros) : value{};
+  };
 }
 
 std::function<value(types::interval_value)> find_interval_field(const std::string& field) {

@@ -38,8 +38,8 @@ std::string print_number(const time_format::part& part, int64_t number, bool may
   return out + in_case_of(part.ordinal, endings[number % 10 > 3 || number / 10 % 10 == 1 ? 0 : number % 10]);
 }
 
-std::string print_year(const time_format::part& part, std::chrono::year year) {
-  const int64_t number = static_cast<int>(year);
+std::string print_year(const time_format::part& part, int64_t year) {
+  const auto number = year < 1 ? 1 - year : year;
   return print_number(part, part.width < 4 ? number % ten_to_the(part.width) : number);
 }
 
@@ -98,7 +98,7 @@ std::string print_part(const time_format::part& part, const local_time& at) {
   case exact_spacing:
     return {};
   case year:
-    return print_year(part, at.date.year());
+    return print_year(part, at.year());
   case iso_year:
     return print_year(part, at.iso_year());
   case month_name:
@@ -124,7 +124,6 @@ std::string print_part(const time_format::part& part, const local_time& at) {
 
 std::string print_time(const time_format& format, int64_t utc_micros, const types::time_zone& zone) {
   const local_time at{utc_micros, zone};
-  make_time(utc_micros + at.offset); // the zone can move it out of the years 1 to 9999
   std::string out;
   for (const auto& part : format.parts)
     out += print_part(part, at);

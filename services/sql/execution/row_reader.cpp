@@ -288,7 +288,7 @@ int64_t event_time(const expression& time, const row& in) {
   if (is_null(result))
     throw data_error{(time.label.empty() ? "its time" : "its time " + time.label)
                      + " is NULL; WHERE can leave such records out"};
-  return std::get<time_value>(result).micros;
+  return make_time(std::get<time_value>(result).micros).micros;
 }
 
 std::optional<std::string> join_key(const expressions& keys, const row& in) {

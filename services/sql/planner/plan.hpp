@@ -128,6 +128,7 @@ struct plan {
   bool only_lists = false; // it ends, and neither groups nor joins
   std::vector<std::string> warnings = {};
   std::vector<linked_members> links = {}; // each matched member is in one
+  typed_operations operations = {};
   // -- of an INSERT ---
   types::record_description results = {};
   // For each field that is read only as an argument of coalesce, the other fields there. All go by their names.

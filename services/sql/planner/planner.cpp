@@ -137,10 +137,8 @@ void compile_statement(statement& of, const plan_options& options, plan& out) {
   if (of.limit) out.limit = row_count_of(*of.limit, "LIMIT", rows.compiler());
   if (of.offset) out.offset = row_count_of(*of.offset, "OFFSET", rows.compiler()).value_or(0);
   if (groups) groups->finish();
-  if (const auto& notice =
-          (compiler.division_notice().empty() ? rows.compiler() : compiler).division_notice();
-      !notice.empty())
-    out.warnings.push_back(notice);
+  out.operations = rows.compiler().operations();
+  out.operations.insert_range(compiler.operations());
   if (options.rules >= rule_set::second) rows.decide_members(of, out);
   if (options.rules < rule_set::third) warn_of_unused_descriptions(options.rules, out);
   out.links = rows.links();

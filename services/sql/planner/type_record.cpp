@@ -78,6 +78,21 @@ void add_groups(const plan& from, type_uses& out) {
   }
 }
 
+// Its description decides whether a quotient has a fraction. The state depends on those that its definition has.
+void add_divisions(const plan& from, type_record& out) {
+  using enum typed_operation::meaning;
+  const auto definitions = without_fraction_casts((from.grouping ? from.grouping->definition : "")
+                                                  + (from.stream_join ? from.stream_join->definition : ""));
+  for (const auto& [position, each] : from.operations) {
+    if (each.is == merges_json) continue;
+    const auto text = without_fraction_casts(each.text), name = "the division " + text;
+    if (each.is != divides_integers)
+      out.columns[name].form += each.is == keeps_fraction ? "" : "described integers";
+    if (definitions.contains(text) && out.stored[name].form.empty())
+      out.stored[name].form = each.is == keeps_fraction ? "" : "integers";
+  }
+}
+
 // -- text ---
 
 json_tree encode_uses(const type_uses& uses) {
@@ -134,7 +149,8 @@ client::error refuse_change(const earlier_run& earlier, const plan& next, const 
   };
   return query_failure{
       ec::invalid_config,
-      joined("the description of a source no longer fits the stored state: ", name,
+      joined(earlier.had_other_statement ? "the statement or " : "",
+             "the description of a source no longer fits the stored state: ", name,
              before == now ? " was stored under labels that have since been renamed, removed or reordered"
                            : joined(" was stored for ", words(before), ", and now has ", words(now))),
       "restore the former description; or start over with: " + earlier.reset_commands}
@@ -154,6 +170,40 @@ client::result<std::shared_ptr<const plan>> check_changes(const earlier_run& ear
   return std::shared_ptr<const plan>{std::move(warned)};
 }
 
+// The casts of find_changed_results() change no value, so the state keeps its definition.
+std::shared_ptr<const plan> with_stored_definitions(const earlier_run& earlier, const plan& next) {
+  auto out = std::make_shared<plan>(next);
+  for (const auto& each : earlier.definitions) {
+    // The stream library's words come before it, and those for the flags of schemas behind it.
+    auto stored = each.substr(std::min(each.size(), each.find("from ")));
+    stored.resize(std::min(stored.size(), stored.find("; with --")));
+    for (auto* planned : {out->grouping ? &out->grouping->definition : nullptr,
+                          out->stream_join ? &out->stream_join->definition : nullptr})
+      if (planned != nullptr && without_fraction_casts(*planned) == without_fraction_casts(stored))
+        *planned = stored;
+  }
+  return out;
+}
+
+client::result<std::shared_ptr<const plan>>
+plan_with_stored_types(const earlier_run& earlier, const statement& parsed, plan_options options) {
+  auto next = make_plan(parsed, options);
+  if (next ? !type_changes{earlier.types, **next}.any() : earlier.had_other_statement) return next;
+  if (!earlier.has_committed()) return next;
+  for (const auto& [topic, description] : options.descriptions)
+    if (!earlier.types.typed_topics.contains(topic)) {
+      options.untyped_topics.insert(topic);
+      options.warnings.push_back(
+          joined("the query began before topic ", topic,
+                 " had a description, so it goes on guessing the types of its columns: enums sort as text, "
+                 "and defaults do not apply; ",
+                 next ? "to use the description, start over with: " + earlier.reset_commands
+                      : "the description refuses the statement, as its SELECT alone will show"));
+    }
+  if (!options.untyped_topics.empty()) next = make_plan(parsed, options);
+  return next ? check_changes(earlier, std::move(*next)) : next;
+}
+
 } // namespace
 
 type_record type_record::of(const plan& from) {
@@ -164,6 +214,7 @@ type_record type_record::of(const plan& from) {
       if (each.is_member()) out.columns[joined(each.name, " in ", source.topic)] = use_of(source, each);
   }
   if (from.grouping) add_groups(from, out.stored);
+  add_divisions(from, out);
   for (size_t i = 0; from.stream_join && i < from.sources[1].keys.size(); ++i) {
     const auto name = joined("key ", i + 1, " of the join on", from.sources[1].key_text);
     out.stored["the left " + name] = use_of(from.sources[1].probe_keys[i]);
@@ -175,13 +226,15 @@ type_record type_record::of(const plan& from) {
 std::string type_record::encode() const {
   return object_of({{"topics", json_tree{array_of(values(typed_topics.begin(), typed_topics.end()))}},
                     {"stored", encode_uses(stored)},
-                    {"columns", encode_uses(columns)}});
+                    {"columns", encode_uses(columns)},
+                    {"dividesIntegers", divides_integers}});
 }
 
 std::optional<type_record> type_record::decode(const std::string& text) {
   try {
     const auto part = [&text](const char* name) { return to_text(part_of(text, {name}, "the types")); };
-    type_record out{{}, decode_uses(part("stored")), decode_uses(part("columns"))};
+    type_record out{
+        {}, decode_uses(part("stored")), decode_uses(part("columns")), part("dividesIntegers") == "true"};
     for (const auto& each : elements_of(part("topics")))
       out.typed_topics.insert(to_text(each));
     return out;
@@ -205,21 +258,15 @@ std::string type_record::digest_of_results() const {
 
 client::result<std::shared_ptr<const plan>> make_plan_after(const earlier_run& earlier,
                                                             const statement& parsed, plan_options options) {
-  auto next = make_plan(parsed, options);
-  if (next ? !type_changes{earlier.types, **next}.any() : earlier.had_other_statement) return next;
-  if (!earlier.has_committed()) return next;
-  for (const auto& [topic, description] : options.descriptions)
-    if (!earlier.types.typed_topics.contains(topic)) {
-      options.untyped_topics.insert(topic);
-      options.warnings.push_back(
-          joined("the query began before topic ", topic,
-                 " had a description, so it goes on guessing the types of its columns: enums sort as text, "
-                 "and defaults do not apply; ",
-                 next ? "to use the description, start over with: " + earlier.reset_commands
-                      : "the description refuses the statement, as its SELECT alone will show"));
-    }
-  if (!options.untyped_topics.empty()) next = make_plan(parsed, options);
-  return next ? check_changes(earlier, std::move(*next)) : next;
+  PESSOA_TRY(const auto next, plan_with_stored_types(earlier, parsed, std::move(options)));
+  if (const auto changed =
+          earlier.types.divides_integers ? std::nullopt : find_changed_results(next->operations, parsed);
+      changed && earlier.has_committed())
+    return query_failure{ec::invalid_config,
+                         "the query's results would differ from those of release 0.6: " + changed->cause,
+                         changed->remedy}
+        .why;
+  return with_stored_definitions(earlier, *next);
 }
 
 } // namespace pessoa::sql

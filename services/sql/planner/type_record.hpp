@@ -16,6 +16,7 @@ struct type_record {
   std::set<std::string> typed_topics = {};
   std::map<std::string, use> stored = {};  // by the text of the key or the aggregate
   std::map<std::string, use> columns = {}; // by topic and name
+  bool divides_integers = true;            // false: release 0.6 has written it; see find_changed_results()
 
   static type_record of(const plan& from);
 
@@ -34,10 +35,12 @@ struct earlier_run {
   bool had_other_statement = false;
   std::function<bool()> has_committed; // asked only if the types have changed
   std::string reset_commands;
+  std::vector<std::string> definitions = {}; // of its state; each has that of a plan in it
 };
 
 // A description that has appeared since is left out, with a warning, if the query cannot go on with it.
-// Errors: those of make_plan(); invalid_config if the stored state has other types.
+// Errors: those of make_plan(); invalid_config if the stored state has other types, or if the results of
+// an earlier release would change.
 client::result<std::shared_ptr<const plan>> make_plan_after(const earlier_run& earlier,
                                                             const statement& parsed, plan_options options);
 

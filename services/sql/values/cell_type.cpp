@@ -6,8 +6,9 @@
 #include "services/sql/values/comparison.hpp"
 #include "services/sql/values/other_dates.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
-#include <charconv>
 
 namespace pessoa::sql {
 
@@ -38,7 +39,8 @@ std::optional<value> read_digits(const types::number_text& number) {
 }
 
 std::optional<value> read_number(const value& cell) {
-  if (std::holds_alternative<decimal>(cell)) return cell;
+  if (const auto* number = std::get_if<decimal>(&cell))
+    return number->is_finite() ? cell : read_special_number(number->to_string());
   if (const auto* whole = std::get_if<int64_t>(&cell)) return decimal{*whole};
   if (const auto number = split_cell(cell)) return read_digits(*number);
   const auto* text = text_in(cell);
@@ -47,28 +49,14 @@ std::optional<value> read_number(const value& cell) {
 
 std::optional<value> read_number_constant(const std::string& text) {
   if (const auto number = types::split_number(text)) return read_digits(*number);
-  const auto word = lower_case(text);
-  if (word == "nan") return read_special_number("NaN");
-  return read_infinity(word, word.ends_with('y') ? "infinity" : "inf");
+  const auto special = decimal::parse_special(text);
+  return special ? read_number(*special) : std::nullopt;
 }
 
-// Also the years before 1 and after 9999, as PostgreSQL writes them. The calendar repeats every 400 years.
-std::optional<types::calendar_time> parse_any_year(std::string_view text) {
-  if (const auto time = types::parse_calendar_time(text)) return time;
-  constexpr std::string_view era = " BC";
-  constexpr int64_t base_year = 2000, year_max = 290'000;
-  const bool is_bc = text.ends_with(era);
-  if (is_bc) text.remove_suffix(era.size());
-  int64_t year = 0;
-  const auto digits =
-      static_cast<size_t>(std::from_chars(text.data(), text.data() + text.size(), year).ptr - text.data());
-  if (digits < 4 || year < 1 || year > year_max) return std::nullopt;
-  if (is_bc) year = 1 - year;
-  const auto cycles = types::floor_div(year - base_year, cycle_years);
-  auto time =
-      types::parse_calendar_time(std::to_string(year - cycles * cycle_years).append(text.substr(digits)));
-  if (time) time->micros += cycles * cycle_days * types::micros_per_day;
-  return time;
+// A time beyond 64 bits is text, which sorts behind the others, and before infinity.
+value key_of_time(wide_time time) {
+  if (time.days() <= time_days_max) return time_value{static_cast<int64_t>(time.micros)};
+  return fmt::format("{:024}", time.micros);
 }
 
 std::optional<value> read_interval(std::string_view text) {
@@ -204,15 +192,20 @@ cell_type::cell_type(std::shared_ptr<const types::data_type> type, types::time_z
 std::optional<value> cell_type::read_time(std::string_view text) const {
   const auto time = parse_any_year(text);
   if (!time) return read_infinity(text, "infinity");
-  if (time->has_zone == is_instant_) return time_value{time->micros};
-  if (time->has_zone) return time_value{time->micros + zone_.offset_at(time->micros)};
-  return time_value{zone_.parse_calendar(text).value_or(zone_.to_utc(time->micros))};
+  if (time->has_zone == is_instant_ || time->days() > time_days_max) return key_of_time(*time);
+  const auto micros = static_cast<int64_t>(time->micros);
+  if (time->has_zone) return time_value{micros + zone_.offset_at(micros)};
+  return time_value{zone_.parse_calendar(text).value_or(zone_.to_utc(micros))};
 }
 
 std::optional<value> cell_type::read(const value& cell) const {
   if (family_ == type_family::number) return read_number(cell);
   const auto* text = string_in(cell);
   if (text == nullptr) {
+    const auto* time = std::get_if<time_value>(&cell);
+    if (family_ == type_family::calendar
+        && (time != nullptr ? is_infinite(time->micros) : std::holds_alternative<far_date>(cell)))
+      return read_time(to_text(cell));
     const bool is_own = family_ == type_family::boolean ? std::holds_alternative<bool>(cell)
                         : family_ == type_family::calendar
                             ? std::holds_alternative<time_value>(cell)
@@ -246,15 +239,14 @@ std::optional<value> cell_type::read_time_constant(const std::string& text) cons
   const auto standard = parse_any_year(text) ? text : as_standard_time(text).value_or("");
   const auto time = parse_any_year(standard);
   if (!time || is_instant_) return read_time(standard);
-  auto micros = time->micros;
+  auto local = *time;
   if (time->has_zone) {
     const auto zone_at = standard.find_first_of("+-ZzU", standard.find(':'));
     const auto clock = standard.substr(0, standard.find_last_not_of(' ', zone_at - 1) + 1);
-    micros = parse_any_year(standard.ends_with(" BC") ? clock + " BC" : clock).value_or(*time).micros;
+    local = parse_any_year(standard.ends_with(" BC") ? clock + " BC" : clock).value_or(*time);
   }
-  return time_value{type_->kind == types::data_kind::date
-                        ? types::floor_div(micros, types::micros_per_day) * types::micros_per_day
-                        : micros};
+  if (type_->kind == types::data_kind::date) local.micros = __int128_t{local.days()} * types::micros_per_day;
+  return key_of_time(local);
 }
 
 std::optional<value> cell_type::read_constant(const std::string& text) const {

@@ -12,7 +12,9 @@ int compare_integers(__int128_t a, __int128_t b) { return a < b ? -1 : a > b ? 1
 
 // Booleans, numbers, times, text, and then objects and arrays.
 int rank_of(const value& of) {
-  constexpr int ranks[std::variant_size_v<value>] = {9, 0, 1, 2, 5, 3, 4, 7, 8, 6};
+  constexpr int ranks[std::variant_size_v<value>] = {9, 0, 1, 2, 5, 3, 4, 7, 8, 6, 6};
+  // Other dates are text.
+  if (const auto* date = std::get_if<far_date>(&of); date != nullptr && date->days < 0) return 4;
   return ranks[of.index()];
 }
 
@@ -26,6 +28,10 @@ std::string_view without_trailing_zeros(std::string_view plain_number) {
 
 // The sign, the position of the first digit, and the digits without zeros at either end.
 void append_sortable_number(std::string& out, const decimal& number) {
+  if (!number.is_finite()) {
+    out += number.is_nan() ? '4' : number.compare(decimal{}) > 0 ? '3' : '/';
+    return;
+  }
   auto digits = number.to_string();
   const bool is_negative = digits.starts_with('-');
   std::erase_if(digits, [](char c) { return c == '-' || c == '.'; });
@@ -101,6 +107,8 @@ int compare(const value& a, const value& b) {
     return compare_integers(time->micros, std::get<time_value>(b).micros);
   if (const auto* span = std::get_if<types::interval_value>(&a))
     return compare_integers(span->length(), std::get<types::interval_value>(b).length());
+  if (const auto* date = std::get_if<far_date>(&a))
+    return compare_integers(date->days, std::get<far_date>(b).days);
   return is_null(a) ? 0 : compare_integers(std::get<bool>(a), std::get<bool>(b));
 }
 
@@ -146,7 +154,7 @@ value normalized(const value& of) {
     const auto parts = types::split_number(number->text);
     if (!parts) return of;
     if (!parts->is_plain) return normalized(decimal{*parts});
-  } else if (!std::holds_alternative<decimal>(of)) {
+  } else if (const auto* exact = std::get_if<decimal>(&of); exact == nullptr || !exact->is_finite()) {
     return of;
   }
   return json_number{std::string{without_trailing_zeros(to_text(of))}};
@@ -183,6 +191,7 @@ void append_sortable(std::string& out, const value& of) {
   if (const auto* whole = std::get_if<int64_t>(&of)) return append_ordered(out, *whole);
   if (const auto* time = std::get_if<time_value>(&of)) return append_ordered(out, time->micros);
   if (const auto* span = std::get_if<types::interval_value>(&of)) return append_sortable_interval(out, *span);
+  if (const auto* date = std::get_if<far_date>(&of)) return append_ordered(out, date->days);
   out += std::get<bool>(of) ? '1' : '0';
 }
 

@@ -1,5 +1,6 @@
 #include "services/sql/values/decimal.hpp"
 
+#include "schema/base/text.hpp"
 #include "services/sql/values/data_error.hpp"
 #include "services/types/time_text.hpp"
 
@@ -107,7 +108,21 @@ decimal::decimal(const types::number_text& text) {
   *this = from_wide({accumulate(big_integer{0}) * power_of_ten(std::max(0, -scale))}, std::max(0, scale));
 }
 
+std::optional<decimal> decimal::parse_special(std::string_view text) {
+  if (text.empty() || text.back() <= '9') return std::nullopt;
+  const auto word = lower_case(text.substr(text.front() == '-' || text.front() == '+' ? 1 : 0));
+  if (word == "infinity" || word == "inf") return infinity(text.front() == '-' ? -1 : 1);
+  return word == "nan" && text.size() == word.size() ? std::optional{infinity(0)} : std::nullopt;
+}
+
+int decimal::sign() const {
+  if (!is_finite()) return scale_ == lowest_scale ? -1 : scale_ == highest_scale ? 1 : 0;
+  return wide_ ? wide_->units.sign() : units_ < 0 ? -1 : units_ > 0 ? 1 : 0;
+}
+
 decimal operator+(const decimal& a, const decimal& b) {
+  if (a.is_finite() != b.is_finite()) return a.is_finite() ? b : a;
+  if (!a.is_finite()) return a.scale_ == b.scale_ ? a : decimal::infinity(0);
   const auto scale = std::max(a.scale_, b.scale_);
   const auto left = a.narrow_at(scale), right = b.narrow_at(scale);
   if (int64_t sum = 0; left && right && !__builtin_add_overflow(*left, *right, &sum))
@@ -116,6 +131,7 @@ decimal operator+(const decimal& a, const decimal& b) {
 }
 
 decimal operator*(const decimal& a, const decimal& b) {
+  if (!a.is_finite() || !b.is_finite()) return decimal::infinity(a.sign() * b.sign());
   const auto scale = a.scale_ + b.scale_;
   if (int64_t product = 0; !a.wide_ && !b.wide_ && scale <= decimal::digits_max
                            && !__builtin_mul_overflow(a.units_, b.units_, &product))
@@ -125,6 +141,10 @@ decimal operator*(const decimal& a, const decimal& b) {
 
 decimal operator/(const decimal& a, const decimal& b) {
   constexpr int64_t significant_digits_min = 16;
+  if (a.is_nan() || b.is_nan()) return decimal::infinity(0);
+  if (!b.is_finite()) return a.is_finite() ? decimal{} : decimal::infinity(0);
+  if (!a.is_finite() && b.sign() == 0) throw data_error{"division by zero"};
+  if (!a.is_finite()) return decimal::infinity(a.sign() * b.sign());
   const auto divisor = b.widened(b.scale_).units;
   const auto above = find_leading_digit(a.widened(a.scale_).units, a.scale_),
              below = find_leading_digit(divisor, b.scale_);
@@ -136,6 +156,7 @@ decimal operator/(const decimal& a, const decimal& b) {
 }
 
 decimal operator%(const decimal& a, const decimal& b) {
+  if (!a.is_finite() || !b.is_finite()) return (a / b).is_finite() ? a : decimal::infinity(0);
   const auto scale = std::max(a.scale_, b.scale_);
   const auto left = a.narrow_at(scale), right = b.narrow_at(scale);
   if (left && right && *right > 0) return decimal{*left % *right, scale};
@@ -145,11 +166,16 @@ decimal operator%(const decimal& a, const decimal& b) {
 }
 
 decimal decimal::operator-() const {
+  if (!is_finite()) return infinity(-sign());
   if (!wide_ && units_ != INT64_MIN) return decimal{-units_, scale_};
   return from_wide({-widened(scale_).units}, scale_);
 }
 
 int decimal::compare(const decimal& other) const {
+  if (!is_finite() || !other.is_finite()) {
+    const auto place = [](const decimal& of) { return of.is_finite() ? 0 : of.is_nan() ? 2 : of.sign(); };
+    return place(*this) - place(other);
+  }
   const auto scale = std::max(scale_, other.scale_);
   const auto left = narrow_at(scale), right = other.narrow_at(scale);
   if (left && right) return *left < *right ? -1 : *left > *right ? 1 : 0;
@@ -157,7 +183,7 @@ int decimal::compare(const decimal& other) const {
 }
 
 decimal decimal::rounded(int32_t scale, rounding mode) const {
-  if (scale == scale_) return *this;
+  if (scale == scale_ || !is_finite()) return *this;
   if (scale > digits_max) throw_too_long();
   if (scale > scale_) return from_wide(widened(scale), scale);
   scale = std::max(scale, -digits_max - 1);
@@ -168,6 +194,7 @@ decimal decimal::rounded(int32_t scale, rounding mode) const {
 std::optional<int64_t> decimal::to_integer() const { return rounded(0).units(); }
 
 std::string decimal::to_string() const {
+  if (!is_finite()) return is_nan() ? "NaN" : sign() < 0 ? "-Infinity" : "Infinity";
   auto text = wide_ ? wide_->units.str() : std::to_string(units_);
   if (scale_ == 0) return text;
   const size_t sign = text.front() == '-' ? 1 : 0, scale = static_cast<size_t>(scale_);

@@ -29,8 +29,21 @@ std::optional<bool> as_boolean(const value& from) {
   return text != nullptr ? types::parse_boolean(*text) : std::nullopt;
 }
 
+time_value moment_at(wide_time time, const types::time_zone& zone) {
+  const auto out = make_any_time(time.micros);
+  return time.has_zone ? out : make_any_time(zone.to_utc(out.micros));
+}
+
+value date_at(int64_t utc_micros, const types::time_zone& zone) {
+  if (is_infinite(utc_micros)) return far_date{utc_micros};
+  return date_of_day(types::floor_div(utc_micros + zone.offset_at(utc_micros), types::micros_per_day));
+}
+
 std::optional<int64_t> as_time(const value& from, const types::time_zone& zone) {
   if (const auto* time = std::get_if<time_value>(&from)) return time->micros;
+  if (const auto* date = std::get_if<far_date>(&from))
+    return is_infinite(date->days) ? date->days
+                                   : moment_at({__int128_t{date->days} * types::micros_per_day}, zone).micros;
   const auto* text = text_in(from);
   if (text == nullptr) return types::parse_epoch_time(to_text(from));
   if (const auto time = zone.parse_time(*text)) return time;
@@ -115,6 +128,26 @@ value make_date(__int128_t local_micros) {
   return time.substr(0, time.find('T'));
 }
 
+time_value make_any_time(__int128_t micros) {
+  if (const auto days = wide_time{micros}.days(); days < date_days_min || days > time_days_max)
+    throw data_error{"a time lies outside the years 4714 BC to 294,246"};
+  return {static_cast<int64_t>(micros)};
+}
+
+value date_of_day(__int128_t days) {
+  if (days < date_days_min || days > date_days_max)
+    throw data_error{"a date lies outside the years 4714 BC to 5,874,897"};
+  const auto midnight = days * types::micros_per_day;
+  if (midnight < types::time_micros_min || midnight > types::time_micros_max)
+    return far_date{static_cast<int64_t>(days)};
+  return format_date(static_cast<int64_t>(days));
+}
+
+int64_t day_of_date(const value& date) {
+  if (const auto* far = std::get_if<far_date>(&date)) return far->days;
+  return types::parse_calendar_time(std::get<std::string>(date)).value().micros / types::micros_per_day;
+}
+
 std::string spelt_day(const std::string& text) {
   if (types::parse_calendar_time(text)) return text.substr(0, text.find_first_of("Tt "));
   const auto standard = as_standard_time(text);
@@ -131,11 +164,12 @@ value convert(const value& from, type to, const types::time_zone& zone) {
   case type::bigint:
     return make_integer(or_fail(as_number(from), from, "a number"));
   case type::date: {
+    if (std::holds_alternative<far_date>(from)) return from;
     if (const auto local = as_calendar_time(to_text(from)); local && !local->has_zone)
       return make_date(local->micros);
     const auto time = as_time(from, zone);
     if (!time) fail_time(from, "a date such as 2026-01-05, or a time", false);
-    return make_date(*time + zone.offset_at(*time));
+    return date_at(*time, zone);
   }
   case type::timestamp:
     if (const auto time = as_time(from, zone)) return time_value{*time};
@@ -147,12 +181,31 @@ value convert(const value& from, type to, const types::time_zone& zone) {
   }
 }
 
+value convert_with_specials(const value& from, type to, const types::time_zone& zone) {
+  const auto* text = text_in(from);
+  if (const auto number =
+          text != nullptr && to == type::numeric ? decimal::parse_special(*text) : std::nullopt)
+    return *number;
+  if (text == nullptr || (to != type::date && to != type::timestamp)) return convert(from, to, zone);
+  const auto time = parse_any_year(*text);
+  if (!time) {
+    const auto infinite = parse_infinity(*text);
+    return convert(infinite ? time_value{*infinite} : from, to, zone);
+  }
+  if (to == type::date)
+    return time->has_zone ? date_at(moment_at(*time, zone).micros, zone) : date_of_day(time->days());
+  // The zone notices a time that has none.
+  const auto usual = time->has_zone ? std::nullopt : zone.parse_calendar(*text);
+  return usual ? time_value{*usual} : moment_at(*time, zone);
+}
+
 std::string to_text(const value& of) {
   if (const auto* text = text_in(of)) return *text;
   if (const auto* truth = std::get_if<bool>(&of)) return *truth ? "true" : "false";
   if (const auto* whole = std::get_if<int64_t>(&of)) return std::to_string(*whole);
   if (const auto* number = std::get_if<decimal>(&of)) return number->to_string();
-  if (const auto* time = std::get_if<time_value>(&of)) return types::format_rfc3339(time->micros);
+  if (const auto* time = std::get_if<time_value>(&of)) return format_time(time->micros);
+  if (const auto* date = std::get_if<far_date>(&of)) return format_date(date->days);
   const auto* span = std::get_if<types::interval_value>(&of);
   return span != nullptr ? types::format_interval(*span) : std::string{};
 }
@@ -162,10 +215,14 @@ void append_json(std::string& out, const value& of) {
     append_json_string(out, *text_in(of));
   else if (const auto* json = text_in(of))
     out += *json;
-  else if (std::holds_alternative<time_value>(of) || std::holds_alternative<types::interval_value>(of))
-    append_json_string(out, to_text(of));
+  else if (is_null(of))
+    out += "null";
+  else if (const auto* number = std::get_if<decimal>(&of);
+           number != nullptr ? number->is_finite()
+                             : std::holds_alternative<bool>(of) || std::holds_alternative<int64_t>(of))
+    out += to_text(of);
   else
-    out += is_null(of) ? "null" : to_text(of);
+    append_json_string(out, to_text(of));
 }
 
 std::string describe(const value& of) {

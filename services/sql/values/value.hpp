@@ -1,6 +1,7 @@
 // The types and values of SQL, and the conversions between them (docs/reference/sql.md).
 #pragma once
 
+#include "services/sql/values/calendar.hpp"
 #include "services/sql/values/data_error.hpp"
 #include "services/sql/values/decimal.hpp"
 #include "services/types/time_text.hpp"
@@ -12,7 +13,7 @@
 namespace pessoa::sql {
 
 // The first three have no type of their own, and take the one that their use requires. The value of a date is its text,
-// such as 2026-01-05, which sorts as the days do.
+// such as 2026-01-05, which sorts as the days do, or else a far_date.
 enum class type : uint8_t {
   null,
   literal,
@@ -31,7 +32,11 @@ constexpr bool is_number(type of) { return of == type::bigint || of == type::num
 std::string name_of(type of);
 
 struct time_value {
-  int64_t micros = 0;
+  int64_t micros = 0; // may be infinite (calendar.hpp)
+};
+// A date outside the years 1 to 9999, whose text would not sort rightly.
+struct far_date {
+  int64_t days = 0; // likewise
 };
 // As the record spells it.
 struct json_number {
@@ -53,7 +58,7 @@ struct respelt_text {
 
 // std::monostate is NULL.
 using value = std::variant<std::monostate, bool, int64_t, decimal, std::string, time_value,
-                           types::interval_value, json_number, json_tree, respelt_text>;
+                           types::interval_value, json_number, json_tree, respelt_text, far_date>;
 using values = std::vector<value>;
 
 // Of one text, and of one row.
@@ -78,11 +83,18 @@ int64_t make_integer(const decimal& number);
 types::interval_value make_interval(__int128_t micros, int64_t days, int64_t months);
 // The date of a local time. Throws as make_time() does.
 value make_date(__int128_t local_micros);
+// For the results of arithmetic. They throw data_error only beyond the limits of calendar.hpp, and give nothing infinite.
+time_value make_any_time(__int128_t micros);
+value date_of_day(__int128_t days);
+// Requires: it is a date. May be infinite.
+int64_t day_of_date(const value& date);
 // The date in front of a calendar time, whatever its offset; other text as it is.
 std::string spelt_day(const std::string& text);
 
 // Empty text becomes NULL, unless `to` is text. Throws data_error.
 value convert(const value& from, type to, const types::time_zone& zone);
+// The same where the text is known to be PostgreSQL's, so that NaN, infinity and 0044-03-15 BC convert too.
+value convert_with_specials(const value& from, type to, const types::time_zone& zone);
 
 // NULL gives empty text.
 std::string to_text(const value& of);

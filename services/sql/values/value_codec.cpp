@@ -26,6 +26,7 @@ decimal take_narrow_decimal(std::string_view& in) {
 
 decimal take_wide_decimal(std::string_view& in) {
   const auto text = take_bytes(in);
+  if (const auto special = decimal::parse_special(text)) return *special;
   const auto parts = types::split_number(text);
   if (!parts) throw_damaged();
   return decimal{*parts};
@@ -53,6 +54,7 @@ void append_value(std::string& out, const value& of) {
   }
   if (const auto* whole = std::get_if<int64_t>(&of)) return append_integer(out += 'i', *whole);
   if (const auto* time = std::get_if<time_value>(&of)) return append_integer(out += '@', time->micros);
+  if (const auto* date = std::get_if<far_date>(&of)) return append_integer(out += 'a', date->days);
   if (const auto* span = std::get_if<types::interval_value>(&of)) {
     if (span->days == 0 && span->months == 0) return append_integer(out += 'v', span->micros);
     append_integer(out += span->months == 0 ? 'c' : 'm', span->micros);
@@ -110,6 +112,8 @@ value take_value(std::string_view& in) {
     return take_bytes(in);
   case '@':
     return time_value{take_integer(in)};
+  case 'a':
+    return far_date{take_integer(in)};
   case 'v':
     return types::interval_value{take_integer(in)};
   case 'c':

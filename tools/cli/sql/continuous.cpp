@@ -299,6 +299,9 @@ void take_earlier_runs(const streams::topology_record& earlier, continuous_optio
   options.has_changed = !checksum.empty() && checksum != query::statement_checksum(options.statement);
   options.read_columns = earlier.read_columns;
   options.types = earlier.types;
+  options.definitions.clear();
+  for (const auto& [name, recorded] : earlier.names)
+    options.definitions.push_back(recorded.definition);
 }
 
 bool has_changed_description(const client::cluster& cluster, const query::planned_query& query) {
@@ -396,7 +399,8 @@ std::optional<sql::earlier_run> recall_types(const client::cluster& cluster, con
   };
   return sql::earlier_run{std::move(*types), options.has_changed, has_committed,
                           joined(command_for("streams reset", application, "--yes"), "; ",
-                                 command_for("topic delete", target, "--yes"))};
+                                 command_for("topic delete", target, "--yes")),
+                          options.definitions};
 }
 
 client::error report_failed_start(const client::cluster& cluster, const std::optional<std::string>& target,

@@ -20,6 +20,7 @@ struct continuous_options {
   bool has_unchecked_names = false;        // no record has followed its last check of names, in this process
   std::set<std::string> read_columns = {}; // as its last run has recorded them
   std::string types = {};                  // likewise
+  std::vector<std::string> definitions = {}; // of its state
 };
 
 using query_planner = std::function<client::result<query::planned_query>(const continuous_options&)>;
