@@ -65,5 +65,7 @@ pessoa_library(pessoa_sql
     evaluator/json_values.cpp
     values/calendar.cpp
     evaluator/typed_operations.cpp
+    evaluator/array_cells.cpp
+    planner/subscripts.cpp
   LINK pessoa_types_columns pessoa_types_forms pessoa_types_zones pessoa_client
   PRIVATE_LINK pessoa_types_md5 pessoa_pg_query pessoa_re2 Boost::headers fmt::fmt)

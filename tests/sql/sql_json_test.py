@@ -23,6 +23,8 @@ class AgainstPostgres(CapturedWorld):
                      (3, "0", "é\"", True, None, None, None, None, "{}", r'{"NULL","é\""}'), (None,) * 8 + ("[0:0]={7}", None)])
         self.create("times", "at timestamptz, day date, span interval",
                     [(at, at, span) for at, span in itertools.product(TIMES, SPANS)])
+        self.create("arrays", "oks bool[], prices numeric(5, 2)[], times timestamptz(3)[], docs jsonb[]",
+                    [("{t,f}", "{1.1,NaN}", '{"2026-01-05 10:00Z"}', r'{"{\"a\": \"}\"}","[1]"}'), ("{f,NULL}", "{2,3}", "{infinity}", "{}")])
         self.follow()
         with self.subTest("operators"):
             self.compare("docs", ["a::jsonb || b", """a::jsonb || '{"b": 0}'""", """'["x"]'::jsonb || a""", """a::jsonb || '"x"'""", "a - 'b'",
@@ -39,6 +41,11 @@ class AgainstPostgres(CapturedWorld):
                                    "'NULL' <> ALL(words)", "n = ANY(ARRAY[1, NULL])", "n <> ALL('{1, 3}')", "n = ANY('{}')",
                                    "d = ANY('{1.5,-7}'::numeric[])", "n > ALL(ARRAY[0, 1])", "day < ANY('{2000-01-01}')",
                                    "n = ANY('{{1},{3}}')", "'{1,NULL}'::int[]"])
+        with self.subTest("arrays"):
+            self.compare("cells", ["list[1]", "list[0]", "list[3]", "list[2][1] / 3", "list[1][2]", "words[2]", "words[1] = 'b'", "to_json(list)",
+                                   "json_build_object('w', words)", "words = ARRAY['b', 'c d']"])
+            self.compare("arrays", ["oks[2]", "prices[1] + prices[2]", "to_json(prices)", "times[1] + interval '1 day'", "docs[1]", "docs[2]",
+                                    "docs[1][1]", "docs[1]->>'a'", "true = ANY(oks)", "1.1 = ANY(prices)", "to_json(docs)", "oks || oks"])
         for zone in "UTC", "Europe/Berlin":
             with self.subTest("months", zone=zone):
                 self.compare("times", ["at + span", "at - span", "to_char(day + span, 'YYYY-MM-DD HH24:MI:SS')", "at + interval '1' year",

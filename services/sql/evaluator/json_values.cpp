@@ -1,10 +1,10 @@
 #include "services/sql/evaluator/json_values.hpp"
 
+#include "services/sql/evaluator/array_cells.hpp"
 #include "services/sql/evaluator/described_members.hpp"
 #include "services/sql/evaluator/json_paths.hpp"
 #include "services/sql/evaluator/operators.hpp"
 #include "services/sql/evaluator/text_functions.hpp"
-#include "services/types/array_text.hpp"
 
 #include <algorithm>
 
@@ -84,15 +84,26 @@ value as_member(value of) {
                                                  : value{std::move(text)};
 }
 
+value spell_cell(value cell, const types::data_type& described, const types::time_zone& zone);
+
+value spell_elements(const std::string& array, const types::data_type& element,
+                     const types::time_zone& zone) {
+  auto elements = elements_of(array);
+  for (auto& each : elements)
+    if (const auto* inner = tree_in(each, '['); inner != nullptr && element.kind != types::data_kind::list)
+      each = spell_elements(*inner, element, zone);
+    else
+      each = spell_cell(std::move(each), element, zone);
+  return make_tree(array_of(elements));
+}
+
 // The PostgreSQL source writes decimals as strings, and a space before the time of day.
 value spell_cell(value cell, const types::data_type& described, const types::time_zone& zone) {
   cell = as_spelt(std::move(cell));
-  if (const auto* array = tree_in(cell, '['); array != nullptr && described.kind == types::data_kind::list) {
-    auto elements = elements_of(*array);
-    for (auto& each : elements)
-      each = spell_cell(std::move(each), described.parts.at(0).type, zone);
-    return make_tree(array_of(elements));
-  }
+  if (const auto element = array_element_type(described))
+    return spell_elements(read_array(cell, *element).text, *element, zone);
+  if (const auto* array = tree_in(cell, '['); array != nullptr && described.kind == types::data_kind::list)
+    return spell_elements(*array, described.parts.at(0).type, zone);
   auto* text = std::get_if<std::string>(&cell);
   if (text == nullptr || !fits(cell, described)) return cell;
   if (family_of(described) == type_family::number && types::split_number(*text))
@@ -154,7 +165,7 @@ value remove_from(const value& tree, const value& what) {
     throw data_error{describe(tree) + " is neither an object nor an array, so - removes nothing from it"};
   const bool is_position = std::holds_alternative<json_number>(what);
   std::set<std::string> names;
-  for (const auto& each : tree_in(what, '[') != nullptr ? list_elements(what) : values{what})
+  for (const auto& each : tree_in(what, '[') != nullptr ? list_elements(what, nullptr) : values{what})
     if (!is_null(each) && !is_position) names.insert(to_text(each));
   if (const auto* object = tree_in(tree, '{')) {
     if (is_position) throw data_error{"- removes the members of an object by name, not by " + describe(what)};
@@ -196,7 +207,8 @@ bool is_json(const expression& of) {
 bool is_json_tree(const expression& of) {
   using enum types::data_kind;
   return of.of == type::member && of.described
-         && (of.described->kind == list || of.described->kind == map || of.described->kind == record);
+         && (of.described->kind == list || of.described->kind == map || of.described->kind == record
+             || array_element_type(*of.described));
 }
 
 bool may_be_json_tree(const expression& of) {
@@ -271,7 +283,7 @@ std::optional<expression> compile_json_concatenation(const syntax& node, const e
     compiler.operations()[node.position] = {to_text(node), typed_operation::meaning::merges_json};
   expressions operands;
   for (const auto& each : arguments)
-    operands.push_back(is_certain ? cast_to_json(each, false, compiler) : each);
+    operands.push_back(is_certain ? cast_to_json(each, false, compiler) : to_json(each, compiler));
   const std::array is_literal{left.of == type::literal, right.of == type::literal};
   return marked_as_json(make_strict(type::member, std::move(operands), [=](auto& given) -> value {
     if (is_certain) return concatenate_json(given[0], given[1]);
@@ -296,24 +308,33 @@ expression compile_removal(expressions arguments, const expression_compiler& com
       [](auto& given) { return remove_from(given[0], given[1]); }));
 }
 
-values list_elements(const value& list) {
+expression compile_subscripts(const syntax&, expressions arguments, const expression_compiler&) {
+  std::vector<int64_t> subscripts;
+  for (size_t i = 1; i < arguments.size(); ++i)
+    subscripts.push_back(std::get<int64_t>(arguments[i].evaluate({})));
+  const auto element = element_type_of(arguments[0]);
+  auto out = make_strict(type::member, {arguments[0]},
+                         [=](auto& given) { return array_element(given[0], *element, subscripts); });
+  out.label = arguments[0].label;
+  out.described = element;
+  return out;
+}
+
+values list_elements(const value& list, const types::data_type* element) {
+  const auto* text = std::get_if<std::string>(&list);
+  const auto parsed = text != nullptr && text->starts_with('[') ? try_json(*text) : std::nullopt;
   values out;
-  if (const auto* array = tree_in(list, '[')) {
-    add_leaves(*array, out);
-    return out;
-  }
-  const auto text = std::holds_alternative<json_tree>(list) ? std::string{} : to_text(list);
-  if (const auto parsed = text.starts_with('[') ? try_json(text) : std::nullopt)
-    return list_elements(*parsed);
-  // Bounds, as in [0:1]={a,b}, say nothing about the elements.
-  const auto array = types::array_as_json(text.starts_with('[') ? text.substr(text.find('=') + 1) : text);
-  if (!array) throw data_error{describe(list) + " is not a list"};
-  add_leaves(*array, out);
+  add_leaves(read_array(parsed ? *parsed : list,
+                        element != nullptr ? *element : types::data_type{types::data_kind::text})
+                 .text,
+             out);
   return out;
 }
 
 std::shared_ptr<const types::data_type> element_type_of(const expression& list) {
   auto out = list.of == type::member ? list.described : nullptr;
+  if (auto element = out ? array_element_type(*out) : std::nullopt)
+    return std::make_shared<const types::data_type>(std::move(*element));
   if (!out || out->kind != types::data_kind::list) return nullptr;
   while (out->kind == types::data_kind::list)
     out = {out, &out->parts.at(0).type};

@@ -11,7 +11,7 @@ namespace pessoa::sql {
 // A string constant beside such a value is JSON too, and || joins it as JSON.
 std::shared_ptr<const types::data_type> json_type();
 bool is_json(const expression& of);
-// Whether it is described as a list, a map or a record.
+// Whether it is described as a list, a map, a record or an array of PostgreSQL.
 bool is_json_tree(const expression& of);
 // Whether it is a member, and no description rules out an object or an array.
 bool may_be_json_tree(const expression& of);
@@ -33,10 +33,13 @@ std::optional<expression> compile_json_concatenation(const syntax& node, const e
                                                      const expression_compiler& compiler);
 // - on JSON.
 expression compile_removal(expressions arguments, const expression_compiler& compiler);
+// tags[1], as resolve_subscripts() leaves it.
+expression compile_subscripts(const syntax& node, expressions arguments, const expression_compiler& compiler);
 
 // Of a JSON array, or of a string that has one or PostgreSQL's text for an array. Inner arrays are flattened, as
-// PostgreSQL's ANY and unnest do. Throws data_error for another value. Requires: not NULL.
-values list_elements(const value& list);
+// PostgreSQL's ANY and unnest do. Throws data_error for another value. `element` is element_type_of() the list.
+// Requires: not NULL.
+values list_elements(const value& list, const types::data_type* element);
 // For expression::described of those; null if the list has no description.
 std::shared_ptr<const types::data_type> element_type_of(const expression& list);
 

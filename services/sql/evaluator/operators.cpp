@@ -181,16 +181,17 @@ expression compile_quantified(const syntax& node, expressions arguments,
     throw refusal{list.position, "ANY and ALL take a list, and this is " + name_of(list.of),
                   "write x = ANY(tags), or x = ANY(ARRAY[1, 2])"};
   const comparison_sign sign{node.name};
+  const auto described = element_type_of(list);
   // Each element is a row of its own.
-  comparand element{arguments[0], make_column(type::member, 0, 0, list.label, {}, element_type_of(list)),
-                    sign.tested(), node.position, compiler};
-  return {type::boolean,
-          [left = std::move(arguments[0].evaluate), read = std::move(list.evaluate),
-           element = std::move(element), sign, decisive = node.name.starts_with("any")](const row& in) {
+  comparand element{arguments[0], make_column(type::member, 0, 0, list.label, {}, described), sign.tested(),
+                    node.position, compiler};
+  return {type::boolean, [left = std::move(arguments[0].evaluate), read = std::move(list.evaluate),
+                          element = std::move(element), described, sign,
+                          decisive = node.name.starts_with("any")](const row& in) {
             const auto tested = left(in), all = read(in);
             if (is_null(all) || is_empty_text(all)) return value{};
             value out = !decisive;
-            for (const auto& each : list_elements(all)) {
+            for (const auto& each : list_elements(all, described.get())) {
               const auto order = element(tested, {&each});
               if (order && sign.holds(*order) == decisive) return value{decisive};
               if (!order) out = {};
@@ -504,12 +505,19 @@ expression compile_nullif(const syntax& node, expressions arguments, const expre
 expression compile_operation(const syntax& node, expressions arguments, const expression_compiler& compiler) {
   using compile_function = expression (*)(const syntax&, expressions, const expression_compiler&);
   static constexpr std::pair<std::string_view, compile_function> operators[] = {
-      {",=,<>,<,<=,>,>=,", compile_comparison}, {",+,-,*,/,%,", compile_arithmetic},
-      {",and,or,not,", compile_logic},          {",is null,is true,is false,is unknown,", compile_test},
-      {",is distinct from,", compile_distinct}, {",in,", compile_in},
-      {",between,", compile_between},           {",like,ilike,~,~*,", compile_match},
-      {",||,", compile_concatenation},          {",->,->>,", compile_arrow},
-      {",case,case of,", compile_case},         {",using,", compile_using}};
+      {",=,<>,<,<=,>,>=,", compile_comparison},
+      {",+,-,*,/,%,", compile_arithmetic},
+      {",and,or,not,", compile_logic},
+      {",is null,is true,is false,is unknown,", compile_test},
+      {",is distinct from,", compile_distinct},
+      {",in,", compile_in},
+      {",between,", compile_between},
+      {",like,ilike,~,~*,", compile_match},
+      {",||,", compile_concatenation},
+      {",->,->>,", compile_arrow},
+      {",case,case of,", compile_case},
+      {",using,", compile_using},
+      {",[],", compile_subscripts}};
   if (node.name.starts_with("any ") || node.name.starts_with("all "))
     return compile_quantified(node, std::move(arguments), compiler);
   const bool is_symbol = node.name.front() < 'a' || node.name.front() > 'z';

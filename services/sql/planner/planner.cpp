@@ -12,6 +12,7 @@
 #include "services/sql/planner/names.hpp"
 #include "services/sql/planner/read_columns.hpp"
 #include "services/sql/planner/result_description.hpp"
+#include "services/sql/planner/subscripts.hpp"
 
 #include <algorithm>
 
@@ -114,6 +115,7 @@ void compile_statement(statement& of, const plan_options& options, plan& out) {
   resolve_comma_joins(of);
   resolve_group_aliases(of, !options.now_micros);
   add_sources(of, options, out);
+  resolve_subscripts(of, out.sources);
   const row_scope rows{of, options, out};
   plan_joins(of, rows, out);
   std::optional<group_scope> groups;
