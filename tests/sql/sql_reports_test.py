@@ -120,6 +120,7 @@ class Conditions(Reports):
         worker = self.insert(TOTALS, "--on-bad-record", "skip")
         self.until(lambda: self.describe("sql-totals")["lastError"]["past"] and self.counts("sql-totals") == (0, 1), "it works again")
         self.assertEqual(worker.stop(), 0)
+        self.fails(2, "no function", "sql", "INSERT INTO totals SELECT median(amount) AS m FROM orders")  # it leaves no trace
         stopped = self.describe("sql-totals")
         self.assertEqual((stopped["condition"], stopped["lastError"]["past"], stopped["counts"]["badRecords"]), ("stopped", True, 1))
         self.assertRegex(self.text("describe", "sql-totals"),

@@ -196,6 +196,9 @@ int run_statement(program::console& term, const sql_options& o, program::command
   if (signals && signals->raised()) return setup.is_continuous ? program::exit_ok : 128 + signals->signal();
   signals.reset();
   setup.on_registry_outage = {};
+  // A new statement that is refused for its text says nothing about the stored query.
+  if (!query && query.error().code == ec::invalid_argument && continuous.has_changed)
+    return program::fail(term, query.error());
   if (!query) return program::fail(term, report_failed_start(*cluster, target, continuous, query.error()));
   const auto schemas = schemas::open_encoding(*decoding, o.schemas, term, target.value_or(""));
   if (!schemas)
