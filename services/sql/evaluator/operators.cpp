@@ -11,6 +11,7 @@
 #include "services/types/time_text.hpp"
 
 #include <algorithm>
+#include <ranges>
 
 namespace pessoa::sql {
 
@@ -392,6 +393,20 @@ expression compile_case(const syntax& node, expressions arguments, const express
   return out;
 }
 
+// A key is found by its bytes, as a lookup finds it, even if it looks like a time.
+void fit_key_constants(const syntax& node, expressions& operands, const expression_compiler& compiler) {
+  const auto is_key = [](const syntax& each) {
+    return each.of == syntax::kind::column && each.path.size() == 1 && each.path.front().name == "_key";
+  };
+  if (node.name != "=" && node.name != "<>" && node.name != "in" && node.name != "is distinct from") return;
+  if (std::ranges::none_of(node.arguments | std::views::take(node.name == "in" ? 1 : 2), is_key)) return;
+  for (auto& each : operands)
+    if (each.of == type::literal && types::parse_calendar_time(to_text(each.evaluate({})))) {
+      each.of = type::text;
+      compiler.operations()[node.position] = {to_text(node), typed_operation::meaning::compares_key_bytes};
+    }
+}
+
 } // namespace
 
 type comparison_type(const expression& a, const expression& b, bool orders, size_t position) {
@@ -518,6 +533,7 @@ expression compile_operation(const syntax& node, expressions arguments, const ex
       {",case,case of,", compile_case},
       {",using,", compile_using},
       {",[],", compile_subscripts}};
+  fit_key_constants(node, arguments, compiler);
   if (node.name.starts_with("any ") || node.name.starts_with("all "))
     return compile_quantified(node, std::move(arguments), compiler);
   const bool is_symbol = node.name.front() < 'a' || node.name.front() > 'z';

@@ -1,7 +1,9 @@
 #include "services/sql/evaluator/typed_operations.hpp"
 
+#include "schema/base/joined.hpp"
 #include "services/sql/parser/syntax.hpp"
 
+#include <algorithm>
 #include <ranges>
 
 namespace pessoa::sql {
@@ -10,31 +12,39 @@ namespace {
 
 constexpr std::string_view fraction_cast = "::numeric";
 
+struct changed_meaning {
+  typed_operation::meaning is;
+  std::string_view cause, new_form;
+  std::string_view insertion; // before the operator, it keeps the former result
+};
+
+// A cast binds to the last factor before a slash, which makes their product numeric too.
+constexpr changed_meaning changed_meanings[] = {
+    {typed_operation::meaning::divides_described_integers,
+     "a division of integer columns now drops its fraction, as in PostgreSQL", "a::bigint / b::bigint",
+     fraction_cast},
+    {typed_operation::meaning::merges_json, "|| now merges JSON, which it joined as text", "a::jsonb || b",
+     " || ''"},
+    {typed_operation::meaning::compares_key_bytes, "_key now equals a time only if it has the same text",
+     "_key::text", "::timestamptz"}};
+
 } // namespace
 
-// A cast binds to the last factor before the slash, which makes their product numeric too.
 std::optional<changed_results> find_changed_results(const typed_operations& operations, const statement& in) {
-  using enum typed_operation::meaning;
   auto edited = in.text;
-  bool divides = false, merges = false;
+  std::string causes, forms;
   for (const auto& [position, each] : operations | std::views::reverse) {
-    const auto at = edited.find_last_not_of(' ', position - 1) + 1;
-    if (each.is == divides_described_integers) edited.insert(at, fraction_cast);
-    if (each.is == merges_json) edited.insert(at, " || ''");
-    divides = divides || each.is == divides_described_integers;
-    merges = merges || each.is == merges_json;
+    const auto* changed = std::ranges::find(changed_meanings, each.is, &changed_meaning::is);
+    if (changed == std::end(changed_meanings)) continue;
+    edited.insert(edited.find_last_not_of(' ', position - 1) + 1, changed->insertion);
+    if (causes.contains(changed->cause)) continue;
+    causes.insert(0, joined(changed->cause, causes.empty() ? "" : ", and "));
+    forms.insert(0, joined(changed->new_form, forms.empty() ? "" : " and "));
   }
-  if (!divides && !merges) return std::nullopt;
-  changed_results out;
-  if (divides)
-    out = {"a division of integer columns now drops its fraction, as in PostgreSQL",
-           "for the new results, write a::bigint / b::bigint; "};
-  if (merges) {
-    out.cause += std::string{divides ? ", and " : ""} + "|| now merges JSON, which it joined as text";
-    out.remedy += std::string{divides ? "" : "for the new results, "} + "write a::jsonb || b; ";
-  }
-  out.remedy += "to keep the former results, write: " + edited.substr(in.hidden_bytes);
-  return out;
+  if (causes.empty()) return std::nullopt;
+  return changed_results{causes,
+                         joined("for the new results, write ", forms,
+                                "; to keep the former results, write: ", edited.substr(in.hidden_bytes))};
 }
 
 std::string without_fraction_casts(const std::string& text) {

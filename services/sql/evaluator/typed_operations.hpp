@@ -11,13 +11,19 @@ namespace pessoa::sql {
 struct statement;
 
 struct typed_operation {
-  enum class meaning : uint8_t { keeps_fraction, divides_integers, divides_described_integers, merges_json };
+  enum class meaning : uint8_t {
+    keeps_fraction,
+    divides_integers,
+    divides_described_integers,
+    merges_json,
+    compares_key_bytes
+  };
   std::string text; // in the normal form
   meaning is;
 };
 using typed_operations = std::map<size_t, typed_operation>; // by position
 
-// Release 0.6 kept the fraction of described integers, and joined JSON as text.
+// Release 0.6 kept the fraction of described integers, joined JSON as text, and compared keys as times.
 struct changed_results {
   std::string cause;
   std::string remedy; // ends with the statement that keeps the former results

@@ -6,7 +6,6 @@
 #include "services/sql/planner/names.hpp"
 #include "services/sql/values/cell_type.hpp"
 #include "services/sql/values/comparison.hpp"
-#include "services/types/time_text.hpp"
 
 #include <algorithm>
 
@@ -322,9 +321,8 @@ void find_only_keys(const statement& resolved, plan& out) {
       if (column.of != syntax::kind::column || constant.of != syntax::kind::string) continue;
       auto& source = out.sources[column.source];
       const auto& key = source.fields[source.slot_of(field_of(column)).value()];
-      // Times, and numbers that are matched with others, are equal in several spellings.
-      const bool has_one_spelling =
-          !types::parse_calendar_time(constant.name) && !(key.use.is_matched && normal_number(constant.name));
+      // Numbers that are matched with others are equal in several spellings.
+      const bool has_one_spelling = !(key.use.is_matched && normal_number(constant.name));
       if (key.from == field::origin::key && key.described == nullptr && has_one_spelling
           && !source.is_left_join)
         source.only_key = constant.name;
