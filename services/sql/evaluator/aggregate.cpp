@@ -2,6 +2,7 @@
 
 #include "services/sql/evaluator/described_members.hpp"
 #include "services/sql/evaluator/integer_division.hpp"
+#include "services/sql/evaluator/json_values.hpp"
 #include "services/sql/evaluator/operators.hpp"
 #include "services/sql/evaluator/text_functions.hpp"
 #include "services/sql/values/comparison.hpp"
@@ -79,8 +80,21 @@ aggregate::aggregate(const syntax& node, const expression_compiler& compiler, bo
     compile_total(node, compiler, has_integer_sums);
   if (argument_.of == type::literal) argument_.of = type::text;
   if (function_ >= function::list) compile_order(node, compiler);
+  if (function_ == function::list) compile_list(node, compiler);
   if (is_distinct_) argument_ = as_key(std::move(argument_), zone_);
   if (node.has_filter) filter_ = compiler.compile_as(node.arguments.back(), type::boolean);
+}
+
+// Its elements are spelt as JSON, and keep their type.
+void aggregate::compile_list(const syntax& node, const expression_compiler& compiler) {
+  const bool keeps_type = family_of(argument_) != type_family::none;
+  const auto element = argument_.described;
+  argument_ = to_json(std::move(argument_), compiler);
+  if (keeps_type) argument_.described = element;
+  list_type_ = std::make_shared<const types::data_type>(
+      types::data_type{.kind = types::data_kind::list,
+                       .name = node.name == array_agg_type_name ? node.name : "",
+                       .parts = {{"", *argument_.described}}});
 }
 
 // As in PostgreSQL, DISTINCT sorts.
@@ -118,13 +132,6 @@ void aggregate::compile_total(const syntax& node, const expression_compiler& com
 type aggregate::result_type() const {
   if (function_ == function::list) return type::member;
   return function_ == function::count || sums_integers_ ? type::bigint : argument_.of;
-}
-
-std::shared_ptr<const types::data_type> aggregate::described() const {
-  if (function_ != function::list || !argument_.described)
-    return passes_value_on() ? argument_.described : nullptr;
-  return std::make_shared<const types::data_type>(
-      types::data_type{.kind = types::data_kind::list, .parts = {{"", *argument_.described}}});
 }
 
 // The keys of its order, the value, and the separator before it.

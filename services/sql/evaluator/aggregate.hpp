@@ -22,6 +22,9 @@ struct accumulator {
 // Any input that is not NULL. Only the planner can spell its name.
 inline constexpr const char* any_value_name = ",any value";
 
+// Of the list that describes its result.
+inline constexpr std::string_view array_agg_type_name = "array_agg";
+
 bool is_aggregate(const syntax& node);
 // Whether the aggregate computes its result from the list of all inputs, as json_agg does.
 bool keeps_all_inputs(const syntax& call);
@@ -41,7 +44,9 @@ public:
   // The members whose value the result may be.
   [[nodiscard]] member_uses members() const { return passes_value_on() ? argument_.members : member_uses{}; }
   // The type of the result, if that is a member, and if it is known.
-  [[nodiscard]] std::shared_ptr<const types::data_type> described() const;
+  [[nodiscard]] std::shared_ptr<const types::data_type> described() const {
+    return passes_value_on() ? argument_.described : list_type_;
+  }
   // Of count(DISTINCT x) and its like; null for the others.
   [[nodiscard]] const expression* distinct_argument() const { return is_distinct_ ? &argument_ : nullptr; }
   // Of the result; see integer_division.hpp.
@@ -53,6 +58,7 @@ private:
 
   static function function_of(const std::string& name);
   void compile_total(const syntax& node, const expression_compiler& compiler, bool has_integer_sums);
+  void compile_list(const syntax& node, const expression_compiler& compiler);
   void compile_order(const syntax& node, const expression_compiler& compiler);
   [[nodiscard]] bool passes_value_on() const {
     return function_ != function::count && function_ < function::list;
@@ -73,6 +79,7 @@ private:
   expression argument_;
   std::optional<expression> filter_, separator_;
   sort_keys input_order_;
+  std::shared_ptr<const types::data_type> list_type_;
   types::time_zone zone_;
   std::optional<cell_type> order_; // of the min or max of a described member
   int32_t integer_bits_ = 0;

@@ -1,5 +1,6 @@
 // CAST, and its short forms x::numeric and interval '1 hour'.
 #include "services/sql/evaluator/described_members.hpp"
+#include "services/sql/evaluator/json_values.hpp"
 #include "services/sql/evaluator/operators.hpp"
 #include "services/sql/evaluator/text_functions.hpp"
 
@@ -25,9 +26,7 @@ const cast_target& find_target(const syntax& node) {
   refusal why{node.position, "the type " + node.name + " is not supported",
               node.name.starts_with("float")
                   ? "use numeric, which is exact"
-                  : "use boolean, bigint, numeric, text, date, timestamptz or interval"};
-  if (node.name.starts_with("json"))
-    why.remedy = "leave the cast out, or take a part, as in x::jsonb->>'name'";
+                  : "use boolean, bigint, numeric, text, date, timestamptz, interval, json or jsonb"};
   if (node.name.starts_with("time")) why.worded_remedy = remedy_code::use_timestamptz;
   throw why;
 }
@@ -62,7 +61,7 @@ public:
 
   decimal operator()(const decimal& number) const {
     auto out = number.rounded(scale_);
-    if (out.compare(limit_) >= 0 || out.compare(-limit_) <= 0)
+    if (!out.is_nan() && (out.compare(limit_) >= 0 || out.compare(-limit_) <= 0))
       throw data_error{describe(number) + " does not fit the precision of its cast"};
     return out;
   }
@@ -75,6 +74,8 @@ private:
 } // namespace
 
 expression compile_cast(const syntax& node, expressions arguments, const expression_compiler& compiler) {
+  if ((node.name == "json" || node.name == "jsonb") && arguments.size() == 1)
+    return cast_to_json(std::move(arguments[0]), node.name == "jsonb", compiler);
   const auto& target = find_target(node);
   const auto from = arguments[0].of;
   if (!can_cast(from, target.of))
@@ -91,8 +92,8 @@ expression compile_cast(const syntax& node, expressions arguments, const express
   const bool spells_day = target.of == type::date && from != type::member;
   // A member is a number however it is written; text must spell an integer, as in PostgreSQL.
   const bool needs_digits = target.of == type::bigint && (from == type::text || from == type::literal);
-  const converter to_type{target.of, compiler.zone(), arguments[0].label};
-  return make_strict(target.of, std::move(arguments), [=, max = target.max](auto& given) -> value {
+  const converter to_type{arguments[0], target.of, compiler.zone()};
+  auto cast = make_strict(target.of, std::move(arguments), [=, max = target.max](auto& given) -> value {
     auto operand = as_spelt(std::move(given[0]));
     if (to_type.to == type::bigint && !needs_digits)
       if (const auto word = to_text(operand); word == "true" || word == "false")
@@ -109,6 +110,8 @@ expression compile_cast(const syntax& node, expressions arguments, const express
       throw data_error{describe(out) + " does not fit the integer type of its cast"};
     return limits && !is_null(out) ? (*limits)(std::get<decimal>(out)) : out;
   });
+  if (target.of == type::bigint) cast.integer_bits = target.max > INT32_MAX ? 64 : 32;
+  return cast;
 }
 
 } // namespace pessoa::sql

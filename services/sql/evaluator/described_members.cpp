@@ -1,5 +1,6 @@
 #include "services/sql/evaluator/described_members.hpp"
 
+#include "schema/base/crypto.hpp"
 #include "schema/base/joined.hpp"
 #include "services/sql/evaluator/member_links.hpp"
 #include "services/sql/evaluator/operators.hpp"
@@ -320,16 +321,20 @@ expression with_time_type(expression of, const expression_compiler& compiler) {
   if (of.described->has_zone) return out;
   wrap(of,
        [local = cell_type{of.described, compiler.zone()},
-        to_time = converter{type::timestamp, compiler.zone(), of.label}](const value& cell) -> value {
-         if (const auto key = local.read(cell); key && std::holds_alternative<time_value>(*key))
-           return make_time(std::get<time_value>(*key).micros);
-         const auto moment = to_time(cell);
-         if (is_null(moment)) return {};
+        to_time = converter{of, type::timestamp, compiler.zone()}](const value& cell) -> value {
+         if (const auto key = local.read(cell); key && std::holds_alternative<time_value>(*key)) return *key;
+         auto moment = to_time(cell);
+         if (is_null(moment) || is_infinite(std::get<time_value>(moment).micros)) return moment;
          const auto micros = std::get<time_value>(moment).micros;
-         return make_time(micros + to_time.zone.offset_at(micros));
+         return make_any_time(micros + to_time.zone.offset_at(micros));
        });
   out.wall_clock = std::move(of.evaluate);
   return out;
+}
+
+expression clock_as_interval(expression of) {
+  if (family_of(of) == type_family::clock) of.described = make_type({.kind = types::data_kind::interval});
+  return of;
 }
 
 expression make_byte_count(expression of, const expression_compiler& compiler) {
@@ -343,6 +348,16 @@ expression make_byte_count(expression of, const expression_compiler& compiler) {
         if (described->is_hex) return std::max<int64_t>(std::ssize(text) - 2, 0) / 2;
         return std::ssize(text.substr(0, text.find('='))) * 3 / 4;
       });
+}
+
+expression make_raw_bytes(expression of, const expression_compiler& compiler) {
+  note_type_use(of, false);
+  const cell_type bytes{of.described, {}};
+  return make_strict(type::text, {compiler.coerce(std::move(of), type::text)}, [bytes](auto& given) -> value {
+    const auto hex = bytes.read(given[0]);
+    if (!hex) throw data_error{describe(given[0]) + " is no value of the type bytes"};
+    return parse_hex(to_text(*hex).substr(2)).value();
+  });
 }
 
 expression without_padding(expression of) {

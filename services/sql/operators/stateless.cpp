@@ -1,5 +1,6 @@
 #include "services/sql/operators/stateless.hpp"
 
+#include "services/sql/evaluator/json_values.hpp"
 #include "services/sql/evaluator/text_functions.hpp"
 
 namespace pessoa::sql {
@@ -64,7 +65,7 @@ public:
 private:
   void take(size_t, int64_t weight) override {
     values elements;
-    if (!state_.attempt(context_of(0), weight, [&] { elements = list_elements(); })) return;
+    if (!state_.attempt(context_of(0), weight, [&] { elements = evaluate_list(); })) return;
     if (elements.empty() && plan_.keeps_empty) emit({}, {}, weight);
     for (size_t i = 0; i < elements.size() && out_->wants_rows(); ++i)
       emit(plan_.gives_text && !is_null(elements[i]) ? to_text(elements[i]) : std::move(elements[i]),
@@ -72,9 +73,10 @@ private:
   }
 
   // A cell of CSV has its list as text.
-  [[nodiscard]] values list_elements() const {
+  [[nodiscard]] values evaluate_list() const {
     const auto list = plan_.list.evaluate(state_.in);
     if (is_null(list) || is_empty_text(list)) return {};
+    if (plan_.flattens) return list_elements(list, plan_.element_type.get());
     const auto* text = text_in(list);
     if (text == nullptr || !begins_json_tree(*text) || (*text)[text->find_first_of("[{")] != '[')
       throw data_error{(plan_.list.label.empty() ? "" : plan_.list.label + ": ") + describe(list)

@@ -5,6 +5,7 @@
 #include "services/sql/planner/group_binder.hpp"
 #include "services/sql/planner/group_scope.hpp"
 #include "services/sql/planner/names.hpp"
+#include "services/sql/planner/subscripts.hpp"
 
 #include <algorithm>
 #include <ranges>
@@ -266,8 +267,18 @@ bound_query binder::bind_statement(const query_syntax& query) {
   for_each_operator(out.rows, [this](logical_plan& node) {
     for (size_t i = 0, count = node.columns.size(); i < count; ++i)
       node.columns.append_range(registry_.members_of(node.columns[i].id()));
+    for_each_expression(node, [this](syntax& each) { take_subscripts(each); });
+    for (auto& each : node.columns)
+      if (each.compared_with) take_subscripts(*each.compared_with);
   });
   return out;
+}
+
+void binder::take_subscripts(syntax& expression) {
+  resolve_subscripts(expression, out_.sources);
+  for_each_part(expression, [this](syntax& part) {
+    if (part.reads_record()) registry_.number(part);
+  });
 }
 
 bound_query binder::bind(const query_syntax& query, const name_scope* outer, use purpose) {

@@ -39,6 +39,7 @@ private:
 
   bound_query bind(const query_syntax& query, const name_scope* outer, use purpose);
   bound_query bind_union(const query_syntax& query, const name_scope* outer);
+  void take_subscripts(syntax& expression);
   // A star over a closed description becomes its columns. False if there is another star.
   bool expand_stars(result_items& results);
 

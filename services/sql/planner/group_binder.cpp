@@ -1,5 +1,6 @@
 #include "services/sql/planner/group_binder.hpp"
 
+#include "services/sql/evaluator/operators.hpp"
 #include "services/sql/planner/group_scope.hpp"
 #include "services/sql/planner/names.hpp"
 #include "services/sql/planner/windows.hpp"
@@ -114,6 +115,8 @@ void group_binder::rewrite(syntax& expression) {
   if (const auto* key = may_be_key ? find_key(expression) : nullptr) return replace_by(expression, *key);
   if (!aggregate_.window.empty()) refuse_misnamed_bound(expression);
   if (expression.is_reference() && grouped_.contains(expression.source)) return rewrite_column(expression);
+  if (expression.of == syntax::kind::call && !expression.has_over && !is_unnest(expression))
+    check_function_exists(expression);
   for (auto& each : expression.arguments)
     rewrite(each);
 }

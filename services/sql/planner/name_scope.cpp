@@ -4,6 +4,7 @@
 #include "schema/base/text.hpp"
 #include "services/sql/parser/parser.hpp"
 #include "services/sql/planner/described_fields.hpp"
+#include "services/sql/planner/logical_plan.hpp"
 #include "services/sql/planner/names.hpp"
 #include "services/sql/planner/row_scope.hpp"
 
@@ -38,15 +39,19 @@ bool is_open(const result_item& item) {
   return item.is_star && (item.description == nullptr || item.description->is_open);
 }
 
-// value->'a'->0
-syntax with_arrows(syntax value, const member_path& path) {
+// Subscripts in a row form one operation, because an array of PostgreSQL takes them together.
+syntax with_steps(syntax value, const member_path& path) {
+  const auto position = value.position;
   for (const auto& step : path) {
-    const auto position = value.position;
-    const syntax key{step.index ? syntax::kind::number : syntax::kind::string,
-                     step.index ? std::to_string(*step.index) : step.name,
-                     {},
-                     position};
-    value = {syntax::kind::operation, "->", {std::move(value), key}, position};
+    if (!step.index || !value.is_operation(planned_operation::element))
+      value = {syntax::kind::operation,
+               step.index ? planned_operation::element : "->",
+               {std::move(value)},
+               position};
+    value.arguments.push_back({step.index ? syntax::kind::number : syntax::kind::string,
+                               step.index ? std::to_string(*step.index) : step.name,
+                               {},
+                               position});
   }
   return value;
 }
@@ -327,7 +332,7 @@ syntax name_scope::column_in(const source& holder, const syntax& reference) cons
     if (holder.of == source::kind::topic) out.written_qualifier = reference.written_qualifier;
     if (registry_ != nullptr) registry_->number(out);
   } else {
-    out = with_arrows(std::move(out), path);
+    out = with_steps(std::move(out), path);
   }
   out.group_alias = reference.group_alias;
   return out;

@@ -45,6 +45,8 @@ struct unnest_plan {
   expression list;
   size_t element, position;
   bool keeps_empty, gives_text;
+  bool flattens; // the elements of inner arrays count, as in an array of PostgreSQL
+  std::shared_ptr<const types::data_type> element_type; // null if it is unknown
 };
 
 struct union_plan {

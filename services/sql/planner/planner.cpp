@@ -10,6 +10,7 @@
 #include "services/sql/planner/names.hpp"
 #include "services/sql/planner/read_columns.hpp"
 #include "services/sql/planner/result_description.hpp"
+#include "services/sql/planner/subscripts.hpp"
 #include "services/sql/planner/tree_planner.hpp"
 
 #include <algorithm>
@@ -96,6 +97,7 @@ void plan_records(statement& of, const plan_options& options, plan& out) {
     out.sources.back().is_left_join = each.is_left_join();
   }
   resolve_group_aliases(of, true, [&out](size_t source) { return &out.sources[source].hidden_members; });
+  for_each_clause(of, [&out](syntax& clause) { resolve_subscripts(clause, out.sources); });
   const row_scope rows{clauses_of(of), options, out};
   plan_joins(of, rows, out);
   std::optional<group_scope> groups;
@@ -110,10 +112,8 @@ void plan_records(statement& of, const plan_options& options, plan& out) {
     out.grouping->having.push_back(compiler.compile_as(condition, type::boolean));
   out.only_lists = out.ends;
   if (groups) groups->finish();
-  if (const auto& notice =
-          (compiler.division_notice().empty() ? rows.compiler() : compiler).division_notice();
-      !notice.empty())
-    out.warnings.push_back(notice);
+  out.operations = rows.compiler().operations();
+  out.operations.insert_range(compiler.operations());
   if (options.rules >= rule_set::second) rows.decide_members(out);
   if (options.rules < rule_set::third) warn_of_unused_descriptions(options.rules, out);
   out.links = rows.links();

@@ -1,7 +1,8 @@
 #include "services/sql/planner/tree_compiler.hpp"
 
+#include "services/sql/evaluator/array_cells.hpp"
 #include "services/sql/evaluator/described_members.hpp"
-#include "services/sql/evaluator/json_paths.hpp"
+#include "services/sql/evaluator/json_values.hpp"
 #include "services/sql/evaluator/operators.hpp"
 #include "services/sql/planner/group_scope.hpp"
 #include "services/sql/planner/join_conditions.hpp"
@@ -155,19 +156,24 @@ private:
   unnest_plan compile_unnest(const logical_plan& node) {
     const auto &element = node.columns.front(), &position = node.results.front();
     auto list = compiler_.compile(element.value.arguments.front());
+    const bool is_array = list.described && array_element_type(*list.described);
     const auto kind = list.described ? list.described->kind : types::data_kind::json;
-    if (is_typed(list.of) || (kind != types::data_kind::list && kind != types::data_kind::json))
+    const bool flattens = element.value.name == "unnest" || is_array,
+               gives_text = element.value.name.ends_with("_text");
+    if (is_typed(list.of) || (!is_array && kind != types::data_kind::list && kind != types::data_kind::json))
       throw refusal{list.position,
                     element.value.name + " takes a list, and this is "
                         + (list.described ? types::to_string(*list.described) : name_of(list.of)),
-                    "name a column that holds a JSON array"};
-    const bool gives_text = element.value.name.ends_with("_text");
+                    "name a column that holds an array; cast text that holds JSON with ::json"};
     expression column{.of = gives_text ? type::text : type::member};
-    if (!gives_text && kind == types::data_kind::list && !list.described->parts.empty())
-      column.described = {list.described, &list.described->parts.front().type};
+    if (!gives_text && flattens) column.described = element_type_of(list);
+    if (!gives_text && !flattens && kind == types::data_kind::list)
+      column.described = {list.described, &list.described->parts.at(0).type};
+    auto element_type = element_type_of(list);
     scope_.define(element, column);
     scope_.define(position, {.of = type::bigint});
-    return {std::move(list), element.id(), position.id(), node.join == join_kind::left, gives_text};
+    return {std::move(list), element.id(), position.id(),          node.join == join_kind::left,
+            gives_text,      flattens,     std::move(element_type)};
   }
 
   union_plan compile_union(const logical_plan& node) {

@@ -1,13 +1,16 @@
 #include "services/sql/planner/tree_expressions.hpp"
 
+#include "services/sql/evaluator/array_cells.hpp"
 #include "services/sql/evaluator/described_members.hpp"
 #include "services/sql/evaluator/json_paths.hpp"
+#include "services/sql/evaluator/json_values.hpp"
 #include "services/sql/evaluator/operators.hpp"
 #include "services/sql/execution/result_row.hpp"
 #include "services/sql/planner/described_fields.hpp"
 #include "services/sql/values/value_codec.hpp"
 
 #include <algorithm>
+#include <ranges>
 
 namespace pessoa::sql {
 
@@ -23,7 +26,7 @@ namespace {
 
 // The column that the arrows begin with, if they begin with a computed one.
 bool reads_computed(const syntax& node) {
-  return node.of == syntax::kind::computed
+  return node.of == syntax::kind::computed || node.is_operation(planned_operation::element)
          || (node.is_operation("->") && reads_computed(node.arguments.front()));
 }
 
@@ -75,14 +78,33 @@ std::optional<expression> tree_expressions::resolve(const syntax& node) const {
     throw refusal{node.position, node.name + " cannot stand here",
                   "put it into the select list of a subquery, and use that subquery's column"};
   if (is_view_ && reads_clock(node)) return compile_clock(node);
-  if (node.is_operation("->") && reads_computed(node)) return compile_part(node);
+  if (node.is_operation(planned_operation::element)) return compile_element(node);
+  if (node.is_operation("->") && reads_computed(node))
+    return compile_part(node, compiler().compile(node.arguments.front()),
+                        compiler().compile(node.arguments.back()));
   return node.of == syntax::kind::operation ? compile_planned(node) : std::nullopt;
 }
 
+// The arrays of PostgreSQL and of array_agg count from 1, and those of JSON from 0.
+expression tree_expressions::compile_element(const syntax& node) const {
+  expressions arguments;
+  for (const auto& each : node.arguments)
+    arguments.push_back(compiler().compile(each));
+  auto out = arguments.front();
+  if (out.described && array_element_type(*out.described))
+    return compile_subscripts(node, std::move(arguments), compiler());
+  const syntax arrow{syntax::kind::operation, "->", {node.arguments.front()}, node.position};
+  for (const auto& subscript : arguments | std::views::drop(1)) {
+    const auto index = std::get<int64_t>(subscript.evaluate({}))
+                       - (out.described && out.described->name == array_agg_type_name ? 1 : 0);
+    out = compile_part(arrow, out, make_constant(type::bigint, index < 0 ? value{} : index));
+  }
+  return out;
+}
+
 // A part of a described column keeps its type.
-expression tree_expressions::compile_part(const syntax& arrow) const {
-  const auto holder = compiler().compile(arrow.arguments.front()),
-             key = compiler().compile(arrow.arguments.back());
+expression tree_expressions::compile_part(const syntax& arrow, const expression& holder,
+                                          const expression& key) const {
   auto out = compile_arrow(arrow, {holder, key}, compiler());
   if (!holder.described || !key.is_constant) return out;
   const auto step = is_number(key.of) ? path_step{{}, 0} : path_step{to_text(key.evaluate({}))};
@@ -159,7 +181,6 @@ clock_filter_plan tree_expressions::compile_clock_filter(const syntax& condition
 }
 
 void tree_expressions::finish(plan& out) const {
-  if (const auto& notice = compiler().division_notice(); !notice.empty()) out.warnings.push_back(notice);
   rows_.decide_members(out);
   out.links = rows_.links();
 }

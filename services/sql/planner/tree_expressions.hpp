@@ -34,7 +34,9 @@ private:
   [[nodiscard]] std::optional<expression> resolve(const syntax& node) const;
   [[nodiscard]] std::optional<expression> compile_planned(const syntax& node) const;
   [[nodiscard]] expression compile_clock(const syntax& node) const;
-  [[nodiscard]] expression compile_part(const syntax& arrow) const;
+  [[nodiscard]] expression compile_element(const syntax& node) const;
+  [[nodiscard]] expression compile_part(const syntax& arrow, const expression& holder,
+                                        const expression& key) const;
 
   bool is_view_, is_in_clock_filter_ = false;
   row_scope rows_;
