@@ -1,5 +1,20 @@
 pessoa_test(sql SOURCES text_test.cpp retraction_test.cpp LINK pessoa_sql)
 
+# The files of cases, which need no node.
+set(runner runner/case_file.cpp runner/expectation.cpp runner/main.cpp runner/memory_topics.cpp runner/outcome.cpp)
+add_executable(sql_cases ${runner})
+target_link_libraries(sql_cases PRIVATE pessoa_query)
+target_compile_options(sql_cases PRIVATE ${test_flags})
+set_target_properties(sql_cases PROPERTIES UNITY_BUILD ${PESSOA_UNITY})
+file(GLOB case_files CONFIGURE_DEPENDS cases/*.txt)
+foreach(file IN LISTS case_files)
+  cmake_path(GET file STEM name)
+  add_test(NAME sql.cases.${name} COMMAND sql_cases ${file})
+  set_tests_properties(sql.cases.${name} PROPERTIES TIMEOUT 300)
+endforeach()
+add_test(NAME sql.runner COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/runner/runner_test.py $<TARGET_FILE:sql_cases>)
+set_tests_properties(sql.runner PROPERTIES TIMEOUT 300)
+
 # The command on real nodes, and beside a real PostgreSQL.
 set(environment "PESSOA_BIN=$<TARGET_FILE:pessoa>"
   "PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/system:${CMAKE_SOURCE_DIR}/tests/chaos:${CMAKE_SOURCE_DIR}/tests/connect")

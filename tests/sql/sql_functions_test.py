@@ -138,34 +138,6 @@ class AgainstPostgres(SqlWorld):
 
 
 class Functions(SqlWorld):
-    def test_the_advice_for_another_format_reads_it(self):
-        self.stream("t", [{"us": "12/15/2026 6:22", "de": "15.12.2026", "either": "5/6/26", "total": "4.196,00"}])
-        for field, kind, expected in (("us", "timestamptz", ["2026-12-15T06:22:00Z"]), ("de", "date", ["2026-12-15"]),
-                                      ("either", "date", ["2026-06-05", "2026-05-06"])):
-            said = self.fails(1, "if only a few records are bad", "sql", f"SELECT {field}::{kind} FROM t").err.decode()
-            calls = ", ".join(re.findall(r"to_\w+\(x, '.*?'\)", said)).replace("(x", f"({field}")
-            self.assertEqual(self.column(f"SELECT {calls} FROM t"), expected)
-        said = self.fails(1, "total: '4.196,00' does not fit", "sql", "SELECT to_number(total, '9G999D99') FROM t").err.decode()
-        call = re.search(r"replace\(.*\)", said)[0].replace("(x", "(total")
-        self.assertEqual(self.column(f"SELECT to_number({call}, '9999D99') FROM t"), [4196])
-
-    @long_test
-    def test_what_is_not_supported_is_named(self):
-        self.stream("t")
-        for call, said in (
-                *((f"to_char(at, 'YYYY {each}')", f"the pattern {each} is not") for each in ("TZ", "J", "RM", "CC", "BC", "Y,YYY", "TM")),
-                *((f"to_date(at, 'YYYY {each}')", f"the pattern {each} is not") for each in ("IW", "Q", "D", "OF", "SSSS", "ww")),
-                *((f"to_number(n, '999{each}')", f"the pattern {each} is not") for each in ("V", "EEEE", "RN", "th")),
-                ("to_char(at, 'DDSP')", "SP"), ("to_char(at, '%Y-%m')", "strftime"), ("to_date(at, 'MM-DD')", "no year"),
-                ("to_timestamp(at, 'YYYY-MM-DDTHH24:MI')", '"T"'), ("to_date(at, 'YYYY MM DDD')", "DDD"), ("to_date(at, f)", "constant"),
-                ("to_date(at)", "a format"), ("to_number(n, '9.9.9')", "two decimal"), ("to_number(n, 'S9MI')", "second sign"),
-                ("to_char(n, 'FM999D00')", "not a number"), ("to_char(1.5, '9.9')", "lpad"), ("to_char(interval '1 h', 'MI')", "interval"),
-                ("to_date('2026-02-30', 'YYYY-MM-DD')", "no day 30"), ("lpad('x', 1000000000)", "16 MiB"), ("n::jsonb", "->>"),
-                ("concat(" + "lpad('', 16000000), " * 20 + "n)", "constants have more"), ("_offset->>'a'", "no members"),
-                ("date '2026-01-05' - at", "a field beside a date"), ("to_char(at, 'DD'), median(n)", "strftime for to_char")):
-            with self.subTest(call):
-                self.fails(2, said, "sql", f"SELECT {call} FROM t")
-
     def test_current_date_is_that_of_the_zone_and_only_in_a_query_that_ends(self):
         self.stream("t", [{"day": "24.12.2026"}])
         for zone in "+14:00", "-12:00":
@@ -174,15 +146,6 @@ class Functions(SqlWorld):
         self.fails(2, r"no current_date(?s:.*)date\(_time\)", "sql", "INSERT INTO out SELECT current_date FROM t")
         self.insert("INSERT INTO out SELECT date(_time) > '2020-01-01' AS recent, to_date(day, 'DD.MM.YYYY') AS day FROM t")
         self.assertEqual(self.await_written("out", 1)[0][1], {"recent": True, "day": "2026-12-24"})
-
-    def test_empty_cells_are_null_and_arrows_check_names(self):
-        self.stream("t", [{"day": "", "user1": {"name": "Ana", "n": 2, "note": ""}, "cell": '{"a": [1]}'}])
-        ended = self.ok("sql", "--output", "jsonl", "SELECT to_date(day, 'YYYY') AS a, to_number(day, '9') AS b, user1->'n' AS c,"
-                        " cell->'a'->>0 AS d, _value->'user1'->>'name' AS e, user1->>'note' AS f FROM t WHERE user1->'n' > 1")
-        self.assertEqual((list(parse(ended.out).values()), b"warning" in ended.err), ([None, None, 2, "1", "Ana", ""], False))
-        self.fails(1, "but some have user1.name", "sql", "SELECT user1->>'nmae' FROM t")
-        self.assertEqual(self.column("SELECT count(*) FROM t WHERE user1->>'nmae' IS NULL"), [1])
-        self.assertIn(b"a record's own value is _value", self.ok("sql", "SELECT value->>'day' FROM t").err)
 
 
 class Rules(SqlWorld):
@@ -198,16 +161,6 @@ class Rules(SqlWorld):
             self.assertEqual(self.column(f"SELECT count(*) FROM {name} GROUP BY code ORDER BY 1"), [1, 1, 1, 2])
             for join in "ON a.code = b.code", "ON a.one = b.one WHERE a.code = b.code":
                 self.assertEqual(self.column(f"SELECT count(*) FROM plain a JOIN {name} b {join}"), [7])
-
-    @long_test
-    def test_a_constant_that_converts_or_misses_codes_draws_a_warning_whose_remedies_work(self):
-        self.stream("t", [{"code": "007", "month": "01", "n": 7}, {"code": 7, "month": "01", "n": 8}])
-        for condition, count, warning in (("code = 7", 2, "'007' and '7', which both equal the number 7"), ("code = '7'", 1, None),
-                                          ("code::numeric = 7", 2, None), ("month = 1", 2, None),
-                                          ("n = '007'", 0, "without quotes"), ("n = 007", 1, None)):
-            ended = self.ok("sql", "--output", "csv", "SELECT count(*) FROM t WHERE " + condition)
-            self.assertEqual(int(ended.out.split()[1]), count, condition)
-            self.assertRegex(ended.err.decode(), warning or r"\A(?s:(?!warning).)*\Z")
 
     def record_rules(self, topic, suffix):
         stages = {"version": 1, "stages": [{"inputs": ["t"], "outputs": []}], "statement": "1" + suffix}
@@ -230,39 +183,9 @@ class Rules(SqlWorld):
         self.record_rules("later", "; rules 200; rules 2")
         self.fails(1, "a later release", "sql", "INSERT INTO later SELECT n FROM t")
 
-    def test_a_query_that_ends_fails_where_text_has_compared_wrongly(self):
-        self.stream("t", [{"day": "2026-01-05", "span": "10 days", "t": "09:30:00"}, {"day": "n/a", "span": "2 days", "t": "10:00:00"}])
-        for statement, remedy in (("count(*) FROM t WHERE day = '2026/01/05'", "write one like it"), ("max(span) FROM t", "::interval"),
-                                  ("count(*) FROM t WHERE t <= '10:00'", "::interval")):
-            ended = self.fails(1, "try: .*" + remedy, "sql", "--on-bad-record", "skip", "SELECT " + statement)
-            self.assertEqual((ended.out, b"warning" in ended.err), (b"", False))
-        self.assertEqual(self.column("SELECT count(*) FILTER (WHERE day::text = '2026/01/05'), max(span::interval),"
-                                     " count(*) FILTER (WHERE t::interval <= '10:00') FROM t"), [0, "10 days", 2])
-
-    def test_a_bound_fails_only_with_an_operator_for_which_its_text_is_wrong(self):
-        self.stream("t", [{"t": t, "span": span, "day": "2026-01-05"}
-                          for t, span in (("09:30:00", "1 day"), ("10:00:00", "2 days"), ("11:00:00", "3 days"))])
-        conditions = {"t >= '10:00'": 2, "t < '10:00'": 1, "'10:00' <= t": 2, "t BETWEEN '10:00' AND '11:30'": 2, "span > '2 days'": 1,
-                      "day <> '0'": 3}
-        self.assertEqual(self.column("SELECT " + ", ".join(f"count(*) FILTER (WHERE {each})" for each in conditions) + " FROM t"),
-                         list(conditions.values()))
-        for condition in "'10:00' < t", "t BETWEEN '09:00' AND '10:00'", "span < '10 days'":
-            self.fails(1, "::interval", "sql", "SELECT t FROM t WHERE " + condition)
-
-    def test_least_and_greatest_keep_the_text_of_codes(self):
-        self.stream("t", [{"zip": "01234", "n": 7}, {"zip": "00501", "n": 9}])
-        self.assertEqual(self.column("SELECT least(zip, '99999'), greatest(zip, '1000'), greatest(n, '8') FROM t"),
-                         ["01234", "01234", 8, "00501", "1000", 9])
-
     @long_test
-    def test_a_doubt_that_a_correct_statement_can_raise_stays_a_warning(self):
-        self.table("t", [("1", {"day": "2026-01-05", "note": "2 days", "t": "09:30:00"}),
-                         ("2", {"day": "2026/01/05", "note": "soon", "t": "17:15:00"})])
-        for statement in ("max(note) FROM t", "count(*) FROM t WHERE day = '2026/01/05'", "count(*) FROM t WHERE day = '5'",
-                          "count(*) FROM t WHERE t < '12:00'"):
-            self.assertIn(b"has the text", self.ok("sql", "SELECT " + statement).err)
-        self.assertNotIn(b"warning", self.ok("sql", "SELECT nullif(day, '0000-00-00') FROM t").err)
-        self.fails(1, "is a time", "sql", "SELECT note FROM t WHERE day = '5.1.2026'")
+    def test_a_constant_that_fails_a_query_that_ends_draws_a_warning_in_a_continuous_one(self):
+        self.table("t", [("1", {"day": "2026-01-05", "note": "2 days"}), ("2", {"day": "2026/01/05", "note": "soon"})])
         worker = self.insert("INSERT INTO out SELECT note FROM t WHERE day <> '5.1.2026'")
         self.await_written("out", 2)
         self.await_log(worker, "is a time, and '5.1.2026' is not")

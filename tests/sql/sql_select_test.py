@@ -1,21 +1,17 @@
-"""Queries that end: the command, refusals, conversions, tables, transactions and memory."""
+"""Queries that end: the command, refusals, transactions and memory."""
 import csv
 import io
-import json
 import os
 import select
 import subprocess
 import unittest
-from decimal import Decimal
 from pathlib import Path
 
 from sql_world import SqlWorld
-from tier import long_test
 from world import BINARY, PATIENCE
 
 ORDERS = [{"id": 1, "shop": "Porto", "amount": "121.50", "at": "2026-01-05T10:00:05Z", "items": [{"Sku": "a"}], "my-name": 1},
-          {"id": 2, "shop": "Évora", "amount": 9, "at": 1767607220, "Time": "T"},
-          {"id": 3, "shop": "Porto", "amount": "", "at": "2026-01-05 11:01:30.5+01"}]
+          {"id": 2, "shop": "Évora", "amount": 9, "at": 1767607220, "Time": "T"}]
 BOUND = "ON a.id = b.id AND b.at BETWEEN a.at AND a.at + interval '1 hour'"
 # The statement with a ^ before the place that the error must name, and a part of the error.
 REFUSED = [
@@ -55,13 +51,6 @@ REFUSED = [
 
 
 class Select(SqlWorld):
-    @long_test
-    def test_a_number_and_its_text_with_zeros_draw_a_warning_as_keys_beside_other_text(self):
-        self.stream("t", [{"n": 7.5}, {"n": "7.50"}, {"n": "other"}])
-        for rest, warns in (("count(*) FROM t GROUP BY n", True), ("DISTINCT n FROM t", True), ("count(DISTINCT n) FROM t", True),
-                            ("1 FROM t WHERE _offset < 2 GROUP BY n::numeric", False), ("count(n) FROM t", False)):
-            self.assertEqual(b"::numeric" in self.ok("sql", "SELECT " + rest).err, warns, rest)
-
     def test_the_forms_that_refusals_name_work(self):
         self.stream("orders", [{"id": 1, "customer": 7, "at": "2026-01-05T10:00:00Z"}])
         self.table("people", [("7", {"id": 7})])
@@ -104,10 +93,7 @@ class Select(SqlWorld):
 
     def test_a_time_that_becomes_text_is_in_the_time_zone(self):
         self.stream("t", [{"at": "2026-01-05T10:00:00.5Z"}])
-        columns = "substring(date_trunc('month', at)::text, 1, 7) AS m, at::timestamptz::text AS t, '@' || at::timestamptz AS c"
-        for zone, text in (("Europe/Berlin", "11:00:00.5+01:00"), ("-03:30", "06:30:00.5-03:30"), ("UTC", "10:00:00.5Z")):
-            self.assertEqual(self.column(f"SELECT {columns} FROM t", f"--time-zone={zone}"),
-                             ["2026-01", f"2026-01-05T{text}", f"@2026-01-05T{text}"])
+        self.assertEqual(self.column("SELECT at::timestamptz::text FROM t", "--time-zone=-03:30"), ["2026-01-05T06:30:00.5-03:30"])
         self.insert("INSERT INTO out SELECT date_trunc('month', at)::text AS m FROM t GROUP BY date_trunc('month', at)",
                     "--time-zone", "Europe/Berlin")
         self.assertEqual(self.await_written("out", 1)[0][1], {"m": "2026-01-01T00:00:00+01:00"})
@@ -140,9 +126,10 @@ class Select(SqlWorld):
         self.fails(2, "empty", "sql")
 
     def test_formats(self):
-        self.stream("orders", [*ORDERS[:2], {"shop": "=1+1\x1b[0m", "amount": -5, "id": None}])
+        self.stream("orders", [*ORDERS, {"shop": "=1+1\x1b[0m", "amount": -5, "id": None}])
         self.assertEqual(self.ok("sql", "SELECT shop, amount FROM orders").out.decode().splitlines(),
                          ["shop         amount", "Porto        121.50", "Évora             9", "=1+1\\x1b[0m      -5"])
+        self.assertEqual(self.ok("sql", "SELECT id FROM orders LIMIT 1").err, b"1 row\n")
         rows = list(csv.DictReader(io.StringIO(self.ok("sql", "--output", "csv", "SELECT * FROM orders").out.decode())))
         self.assertEqual([(row["shop"], row["amount"], row["items"], row["Time"]) for row in rows],
                          [("Porto", "121.50", '[{"Sku":"a"}]', ""), ("Évora", "9", "", "T"), ("'=1+1\x1b[0m", "-5", "", "")])
@@ -152,83 +139,23 @@ class Select(SqlWorld):
             self.assertEqual(subprocess.run([BINARY, "sql", "SELECT * FROM orders"], stdout=full, stderr=subprocess.DEVNULL, env=self.env,
                                             timeout=PATIENCE).returncode, 1)
 
-    def test_columns_keep_their_case_and_reach_inside(self):
-        long = "Long" * 20
-        self.stream("Shop.orders", [])
-        self.put("Shop.orders", [{"key": '{"id":7}', "value": json.dumps({**ORDERS[0], long: 1, "_key": 2, "Time": 3}, indent=1),
-                                  "timestamp": 1500, "headers": [{"key": "trace", "value": "x"}]}])
-        self.assertEqual(self.select(f"""SELECT items[0].Sku, items[1], "my-name", {long}, orders.Time, _key.id, _value._key, _time,
-                                         _partition,
-                                         _offset, header('trace'), id AS ID, id FROM Shop.orders"""),
-                         [{"Sku": "a", "items": None, "my-name": 1, long: 1, "Time": 3, "id": 7, "_key": 2, "_partition": 0, "_offset": 0,
-                           "_time": "1970-01-01T00:00:01.5Z", "trace": "x", "ID": 1, "id_2": 1}])
-        [row] = self.select("SELECT *, 5 AS id FROM Shop.orders")
-        self.assertEqual((row["id"], row["orders.id"]), (5, 1))
-        self.assertEqual(len(self.select("SELECT * FROM Shop.orders")), 1)
-        self.assertRegex(self.ok("sql", "SELECT store FROM Shop.orders").err.decode(), "warning: store is NULL.*'shop'")
-
-    def test_members_convert_as_their_use_requires(self):
-        self.stream("orders", ORDERS)
-        self.assertEqual(self.column("SELECT id FROM orders WHERE amount > 100"), [1])
-        self.assertEqual(self.column("SELECT id FROM orders WHERE amount < '100'"), [2])
-        self.assertEqual(self.column("SELECT id FROM orders WHERE amount <> ''"), [1, 2])
-        self.assertEqual(self.column("SELECT id FROM orders WHERE at = '2026-01-05 10:00:20Z'"), [2])
-        self.assertEqual(self.column("SELECT sum(amount), min(amount), max(amount), count(amount::numeric) FROM orders"),
-                         [Decimal("130.50"), 9, "121.50", 2])
-        self.stream("keys", [{"k": k} for k in (7, 7.0, "7", "07", "1.1", "1.10", None, "2026-01-05", "b", 10)])
-        self.assertEqual(self.column("SELECT count(*) FROM keys WHERE k IN (k) OR k IS NULL GROUP BY k ORDER BY 1 DESC LIMIT 2"), [3, 1])
-        self.assertEqual(self.column("SELECT k FROM keys ORDER BY k DESC LIMIT 4"), [None, "b", "2026-01-05", 10])
-        self.table("names", [("a", {"k": "7.0"}), ("b", {"k": "1.1"})])
-        self.assertEqual(self.column("SELECT a._offset FROM keys a JOIN names b ON a.k = b.k"), [0, 1, 4])
-        self.stream("flags", [{"on": value} for value in (True, "true", False)])
-        self.assertEqual(self.column('SELECT sum("on"::int) FROM flags'), [2])
-
-    def test_a_constant_that_is_no_time_or_number_is_not_compared_as_bytes(self):
-        self.stream("orders", ORDERS[:1])
-        for condition in ("at > '2026/01/01'", "'Jan 1 2026' < at", "at BETWEEN '2026-01-01' AND '2026-01-32'",
-                          "amount > '1,000'", "id < 'x'"):
-            self.fails(1, "is a (time|number), and '.*' is not", "sql", f"SELECT id FROM orders WHERE {condition}")
-        self.assertEqual(self.column("SELECT id FROM orders WHERE 'Q' > shop AND amount < 'a' AND at::text > '2026-01' AND amount > ''"),
-                         [1])
-
-    @long_test
-    def test_group_by_prefers_a_member_to_the_name_of_a_result(self):
-        self.stream("gh.repo", [{"name": name, "repo": {"name": "a"}} for name in ("x", "X")])
-        for statement in ("SELECT count(*), repo.name FROM gh.repo e GROUP BY repo.name, name",
-                          "SELECT count(*), name, repo.name FROM gh.repo e GROUP BY name, repo.name",
-                          "SELECT count(*), upper(e.name) AS name FROM gh.repo e GROUP BY name"):
-            self.assertEqual([row["count"] for row in self.select(statement)], [1, 1], statement)
-        self.assertEqual(self.column("SELECT count(*), upper(name) AS big FROM gh.repo GROUP BY big"), [2, "X"])
-        self.assertIn(b"write repo.repo.x", self.ok("sql", "SELECT repo.name FROM gh.repo").err)
-
-    def test_times_without_a_zone(self):
-        self.stream("t", [{"at": "2026-07-01 00:30"}])
-        self.assertIn(b"read as UTC", self.ok("sql", "SELECT at::timestamptz FROM t").err)
-        self.assertEqual(self.column("SELECT at::timestamptz, date_trunc('day', at), extract(hour from at) FROM t", "--time-zone",
-                                     "Europe/Lisbon"), ["2026-06-30T23:30:00Z", "2026-06-30T23:00:00Z", 0])
-        self.stream("days", [{"k": 1, "at": "2026-10-24 12:00", "span": "24h"}, {"k": 1, "at": "2026-10-25 12:00", "span": "1 day"}])
-        self.assertEqual(self.column("SELECT count(*), count(DISTINCT b.span::interval) FROM days a JOIN days b ON a.k = b.k "
-                                     "AND b.at BETWEEN a.at AND a.at + interval '1 day'", "--time-zone", "Europe/Lisbon"), [3, 1])
+    def test_the_time_zone_is_checked_and_its_lack_draws_a_notice(self):
+        self.assertIn(b"read as UTC", self.ok("sql", "SELECT '2026-07-01 00:30'::timestamptz").err)
         self.fails(2, "not a time zone", "sql", "--time-zone", "Lisbon", "SELECT 1")
+
+    def test_the_look_ahead_reads_a_whole_stream_and_the_latest_rows_of_a_table(self):
+        self.stream("t", [{"a": "", "b": ""}] + [{"a": "1", "b": "1"}] * 30_000 + [{"a": "x"}])
+        self.assertEqual(self.column("SELECT a, b FROM t LIMIT 1"), ["", None])
+        self.table("rows", [("1", {"n": ""}), ("2", {"n": "old"}), ("2", {"n": "4"})], 2)
+        self.assertEqual(self.column("SELECT count(*) FROM rows a JOIN rows b USING (n)"), [1])
 
     def test_a_bad_record_is_named_or_skipped_and_counted(self):
         self.stream("t", [{"n": 4}, {"n": "21,53"}, {"n": 0}, "{", "[1]", '{"n":1e999}'])
         self.put("t", [("gone", None)])
-        self.fails(1, "topic t, partition 0, offset 1: n: '21,53' is not a number", "sql", "SELECT 8 / n FROM t")
+        self.assertEqual(self.fails(1, "topic t, partition 0, offset 1: n: '21,53' is not a number", "sql", "SELECT 8 / n FROM t").out, b"")
         ended = self.ok("sql", "--on-bad-record", "skip", "--output", "csv", "SELECT count(*), sum(8 / n)::int FROM t")
         self.assertEqual(ended.out, b"count,sum\n1,2\n")
         self.assertRegex(ended.err.decode(), r"tombstones skipped: 1\nwarning: bad records skipped: 5, the first in .* offset 1")
-        self.fails(1, "cannot be computed: division by zero", "sql", "--on-bad-record", "skip", "SELECT 1 / (count(*) - 6) FROM t")
-        self.assertEqual(self.column("SELECT count(*) FROM t WHERE _value LIKE '{%'"), [5])
-
-    def test_a_compacted_topic_is_a_table(self):
-        rows = [("1", "not JSON"), ("1", {"n": 1}), ("2", {"n": 2}), ("2", None), ("3", {"n": 3}), ("3", {"n": 30})]
-        self.table("table", rows, 2)
-        self.stream("log")
-        self.put("log", rows)
-        for source in ('"table"', "latest(log)"):
-            self.assertEqual(self.column(f"SELECT n FROM {source} WHERE n < 10"), [1])
-        self.assertEqual(self.column('SELECT count(*) FROM changes("table")'), [5])
 
     def test_it_waits_for_an_open_transaction_and_leaves_out_aborted_records(self):
         self.stream("t", [{"n": 1}])
@@ -265,28 +192,17 @@ class Select(SqlWorld):
         self.assertEqual(query.process.wait(PATIENCE), 4)
         self.assertIn("deleted and created again", query.log())
 
-    def test_limits_of_stored_state_do_not_apply(self):
-        self.stream("t", [{"id": f"{i:060}", "born": "1950-01-01T10:00:00Z"} for i in range(30_000)] + [{"id": "x" * 5000}])
-        self.assertEqual(self.column("SELECT count(DISTINCT id) FROM t"), [30_001])
-        self.assertEqual(self.column("SELECT length(id) FROM t GROUP BY id ORDER BY 1 DESC LIMIT 1"), [5000])
-        self.assertEqual(self.column("SELECT window_start FROM t WHERE born IS NOT NULL GROUP BY tumble(born, '1 day')"),
-                         ["1950-01-01T00:00:00Z"])
-
     def test_an_oversized_query_stops_and_names_what_grew(self):
         limit = 2
         self.stream("t", partitions=3)
         self.ok("produce", "t", "-f", "%k %v\n",
                 stdin="".join(f'{i} {{"id":{i},"text":"{i:0100}"}}\n' for i in range(limit * 9000)).encode())
-        for statement, grew in (("SELECT * FROM t", "the rows of the output"), ("SELECT * FROM latest(t) LIMIT 1", "the table t"),
-                                ("SELECT id FROM t ORDER BY text", "ORDER BY"), ("SELECT id, max(text) FROM t GROUP BY 1", "the groups"),
-                                ("SELECT count(DISTINCT text) FROM t", "the groups"), ("SELECT DISTINCT text FROM t", "DISTINCT"),
-                                ("SELECT a.id FROM t a JOIN t b ON a.id = b.id AND b._time BETWEEN a._time AND a._time", "joined stream t"),
+        for statement, grew in (("SELECT * FROM t", "the rows of the output"),
                                 ("INSERT INTO out SELECT a.id FROM t a JOIN latest(t) b ON a.id = b.id", "the table t")):
             with self.subTest(statement):
                 query = self.spawn([BINARY, "sql", "--memory", f"{limit}MiB", statement])
                 self.assertEqual(query.process.wait(PATIENCE), 1)
                 self.assertRegex(query.log(), f"more than {limit} MiB of memory, with .* for .*{grew}.*\n.*--memory")
-        self.assertEqual(self.column("SELECT id FROM t ORDER BY text DESC LIMIT 1", "--memory", "1MiB"), [limit * 9000 - 1])
 
 
 if __name__ == "__main__":

@@ -17,7 +17,6 @@ def enum(*labels):
 PRIORITY = enum("low", "medium", "high")
 INTEGER = {"type": "integer", "bits": 32}
 PADDED = {"type": "text", "length": 4, "padded": True}
-LOCAL_TIME = {"type": "timestamp", "zone": False}
 RESTART = "the description of a source has changed"
 
 
@@ -35,18 +34,16 @@ class Types(TableWorld):
             self.stream(name, [dict(zip(columns, row)) for row in rows])
         self.describe(topic, **columns)
 
-    def answer(self, statement, *flags):
+    def answer(self, statement):
         """All cells, and what it has said."""
-        ended = self.ok("sql", "--output", "csv", "--exact-cells", *flags, statement)
+        ended = self.ok("sql", "--output", "csv", "--exact-cells", statement)
         return " ".join(ended.out.decode().splitlines()[1:]), ended.err.decode()
 
-    def gives(self, statement, expected, *flags, guessed=None):
-        """Without a warning. `guessed` is the result over the twins, whose names the statement has in braces."""
-        cells, said = self.answer(re.sub("[{}]", "", statement), *flags)
+    def gives(self, statement, expected):
+        """Without a warning."""
+        cells, said = self.answer(statement)
         self.assertEqual(cells, expected, statement)
         self.assertNotIn("warning", said, statement)
-        if guessed is not None:
-            self.assertEqual(self.answer(re.sub(r"\{(\w+)\}", r"plain_\1", statement), *flags)[0], guessed, statement)
 
     def await_rows(self, topic, *rows):
         def difference():
@@ -69,159 +66,6 @@ class Types(TableWorld):
 
 
 class Ending(Types):
-    def test_enums_have_the_order_of_their_labels(self):
-        self.twins("t", [(1, "high"), (2, "low"), (3, "medium"), (4, None)], id=INTEGER, p=PRIORITY)
-        self.gives("SELECT id FROM {t} WHERE p >= 'medium'", "1 3", guessed="3")
-        self.gives("SELECT id FROM {t} WHERE 'medium' > p", "2", guessed="1 2")
-        self.gives("SELECT id FROM {t} WHERE p BETWEEN 'medium' AND 'high'", "1 3", guessed="")
-        self.gives("SELECT id FROM {t} ORDER BY p", "2 3 1 4", guessed="1 2 3 4")
-        self.gives("SELECT min(p), max(p) FROM {t}", "low,high", guessed="high,medium")
-        self.gives("SELECT p FROM {t} WHERE id < 4 GROUP BY p HAVING max(p) > 'low' ORDER BY 1 DESC", "high medium", guessed="medium")
-        self.gives("SELECT DISTINCT coalesce(p, 'low') FROM {t} ORDER BY 1", "low medium high", guessed="high low medium")
-        self.gives("SELECT greatest(p, 'medium') FROM {t} WHERE id < 3", "high medium", guessed="medium medium")
-        self.gives("SELECT id FROM {t} WHERE p IN ('low', 'high') AND p LIKE '%h'", "1")
-
-    def test_a_constant_beside_a_time_takes_its_type(self):
-        self.twins("t", [(None, None, None)], at={"type": "timestamp", "zone": True}, local=LOCAL_TIME, day="date")
-        self.gives("SELECT coalesce(at, '2026-07-05 10:00'), coalesce(local, '2026-07-05'), coalesce(day, '2026-07-05 10:00') FROM t",
-                   "2026-07-05T09:00:00Z,2026-07-05,2026-07-05", "--time-zone", "Europe/Lisbon")
-
-    def test_empty_text_can_be_a_label(self):
-        self.twins("t", [(1, "low"), (2, ""), (3, "high")], id=INTEGER, p=enum("low", "", "high"))
-        self.gives("SELECT id FROM {t} WHERE p >= ''", "2 3", guessed="1 2 3")
-        self.gives("SELECT id FROM t WHERE p = ''", "2")
-
-    def test_a_constant_must_be_a_label(self):
-        self.twins("t", [("high",), ("low",)], p=PRIORITY)
-        for test in "p > 'i'", "p = 'i'", "p IN ('low', 'i')", "least(p, 'i') = 'low'", "p > lower('I')":
-            self.fails(2, r"(?s)i. is no label of p, which has .low., .medium., .high.*::text", "sql", f"SELECT p FROM t WHERE {test}")
-        self.gives("SELECT p FROM t WHERE p::text > 'i'", "low")
-
-    def test_a_constant_must_have_the_type_of_a_number_a_time_or_an_interval(self):
-        self.twins("t", [(1000, "10:00:00", "1 day")], n=INTEGER, clock="time", span="interval")
-        for test, constant in ("n <>", "'1,000'"), ("clock <", "'9:30 PM'"), ("span <", "'2 dyas'"):
-            said = self.fails(2, f"{constant} is no value of", "sql", f"SELECT n FROM t WHERE {test} {constant}").err.decode()
-            self.gives(f"SELECT n FROM t WHERE {test} " + re.search("such as (.*); or cast", said)[1], "1000")
-        self.gives("SELECT n FROM t WHERE n::text <> 'n/a' AND n <> ''", "1000")
-
-    def test_a_type_whose_order_is_unknown_is_not_ordered_as_text(self):
-        self.twins("t", [("9.0.0.1", [9], "0a:00"), ("10.0.0.1", [10], "09:00")], ip={"type": "other", "type_name": "inet"},
-                   tags={"type": "list", "elements": INTEGER}, mac={"type": "other", "type_name": "macaddr"})
-        for rest in ("ip FROM t ORDER BY 1", "max(ip) FROM t", "ip FROM t WHERE '9.9.9.9' < ip", "greatest(ip, ip) FROM t",
-                     "ip FROM t WHERE ip BETWEEN '1.0.0.0' AND '9.9.9.9'", "ip FROM t ORDER BY tags"):
-            self.fails(2, "(?s)has the type (inet|list), whose order.*::text", "sql", f"SELECT {rest}")
-        self.gives("SELECT ip FROM t WHERE ip = '9.0.0.1'", "9.0.0.1")
-        self.gives("SELECT ip FROM t ORDER BY tags->0", "9.0.0.1 10.0.0.1")
-        self.assertEqual(self.answer("SELECT min(ip::text), min(mac) FROM t")[0], "10.0.0.1,09:00")
-
-    def test_the_length_of_bytes_counts_bytes(self):
-        self.twins("t", [("\\x", ""), ("\\x0a", "Cg=="), ("\\x0a0b", "Cgs="), ("\\x0a0b0c", "CgsM")], hex={"type": "bytes", "hex": True},
-                   base64="bytes")
-        self.gives("SELECT length(hex), length(base64) FROM {t} ORDER BY 1", "0,0 1,1 2,2 3,3", guessed="2,0 4,4 6,4 8,4")
-
-    def test_an_enum_keeps_its_order_beside_other_values(self):
-        self.twins("t", [("high", "medium", "medium", "urgent", "red"), ("low", "high", "high", "low", "red")],
-                   p=PRIORITY, word="text", other="json", longer=enum("low", "medium", "high", "urgent"), colour=enum("red", "high"))
-        for beside in "word", "other", "lower(word)":
-            self.gives(f"SELECT p FROM {{t}} WHERE p > {beside}", "high", guessed="low")
-        self.gives("SELECT p FROM {t} WHERE longer < 'high' AND p <= longer", "low")
-        self.gives("SELECT p FROM t WHERE colour = p", "")
-        self.stream("u", [{"a": "high", "b": "medium"}])
-        self.describe("u", a=PRIORITY, b=enum("low", "medium", "high", "urgent"))
-        self.gives("SELECT a > b, b > a, greatest(a, b) FROM u", "true,false,high")
-        for ordered in "p < colour", "greatest(p, colour)":
-            self.fails(2, "(?s)enums with different orders.*::text", "sql", f"SELECT {ordered} FROM t")
-        self.gives("SELECT p::text < colour::text, p = colour, coalesce(p, colour) FROM t LIMIT 1", "true,false,high")
-
-    def test_a_renamed_enum_keeps_its_order_under_both_names(self):
-        for topic in "t", "plain_t":
-            self.stream(topic, [{"old": "high"}, {"new": "low"}, {"new": "medium"}])
-        self.describe("t", new=PRIORITY)
-        self.gives("SELECT max(coalesce(new, old)) FROM {t}", "high", guessed="medium")
-        self.gives("SELECT coalesce(old, new) AS p FROM {t} WHERE coalesce(new, old) > 'low' GROUP BY 1 ORDER BY 1",
-                   "medium high", guessed="medium")
-
-    def test_a_former_name_that_older_records_have_is_not_read_silently(self):
-        self.stream("s", [{"amount": 18}, {"total": 100}])
-        self.table("t", [("a", {"amount": 1, "net": 1}), ("a", {"total": 1, "Net": 1})])
-        for topic in "s", "t":
-            self.describe(topic, total=INTEGER, Net=INTEGER)
-        cells, said = self.answer("SELECT sum(amount) FROM s")
-        self.assertEqual(cells, "18")
-        remedy = re.search(r"amount is no column of topic s.*write (coalesce.*?\))", said)[1]
-        self.gives(f"SELECT sum({remedy.replace('NEW_NAME', 'total')}) FROM s", "118")
-        self.assertIn("amount is no column of topic t", self.answer("SELECT sum(amount) FROM t")[1])
-        self.assertNotEqual(self.run_command("sql", "SELECT sum(net) FROM t").status, 0)
-        self.await_log(self.insert("INSERT INTO out SELECT sum(amount) AS n FROM t"), "amount is no column of topic t")
-
-    def test_nested_columns_and_members_of_the_key(self):
-        self.table("t", [(json.dumps({"p": p}), {"p": p, "inner": {"p": p}, "all": [p]}) for p in ("high", "low", "medium")])
-        Path(self.path("t.json")).write_text(json.dumps({
-            "columns": [{"name": "p", **PRIORITY}, {"name": "inner", "type": "record", "columns": [{"name": "p", **PRIORITY}]},
-                        {"name": "all", "type": "list", "elements": PRIORITY}], "key": [{"name": "p", "column": "p"}]}))
-        self.ok("topic", "columns", "t", "--set", self.path("t.json"))
-        self.gives("""SELECT max(_key.p), max(t.inner.p), max("all"[0]), max("inner"->'p'), max("inner"->>'p') FROM t""",
-                   "high,high,high,high,medium")
-
-    def test_codes_are_text_in_filters_groups_joins_and_order(self):
-        codes = ["007", "7", "7.0", "10", "9"]
-        self.twins("t", [(code,) for code in codes], code="text")
-        self.table("names", [(code, {"code": code}) for code in codes])
-        self.describe("names", code="text")
-        for code in codes:
-            self.gives(f"SELECT code FROM t WHERE code = '{code}'", code)
-        self.gives("SELECT code, count(*) FROM t GROUP BY code ORDER BY code", "007,1 10,1 7,1 7.0,1 9,1")
-        self.gives("SELECT count(DISTINCT code), max(code) FROM {t}", "5,9", guessed="4,10")
-        self.gives("SELECT n.code FROM t JOIN names n ON n.code = t.code", " ".join(codes))
-        self.gives("SELECT n.code FROM t JOIN names n USING (code)", " ".join(codes))
-        self.gives("SELECT code FROM {t} WHERE code > '8'", "9", guessed="10 9")
-
-    def test_a_code_is_no_number_in_a_filter_or_a_join(self):
-        self.twins("t", [("007",), ("7",)], code="text")
-        self.table("numbers", [("7", {"n": 7})])
-        self.describe("numbers", n=INTEGER)
-        self.gives("SELECT code FROM t JOIN numbers ON n = code", "7")
-        self.gives("SELECT code FROM t JOIN numbers ON n = code::int", "007 7")
-        cells, said = self.answer("SELECT code FROM t WHERE code = 7")
-        self.assertEqual(cells, "007 7")
-        self.assertRegex(said, "warning: .*007")
-
-    def test_numbers_are_equal_by_value_and_keep_their_spelling(self):
-        self.twins("t", [("5.00",), ("5",), (5,), ("NaN",), ("10",), ("-Infinity",)], n="decimal")
-        self.gives("SELECT n FROM {t} WHERE n = '5.0'", "5.00 5 5", guessed="5")
-        self.gives("SELECT n, count(*) FROM {t} GROUP BY n ORDER BY n", "-Infinity,1 5.00,3 10,1 NaN,1")
-        self.gives("SELECT min(n), max(n), count(DISTINCT n) FROM {t}", "-Infinity,NaN,4", guessed="5.00,NaN,5")
-        self.gives("SELECT n FROM t WHERE n > 7", "NaN 10")
-        self.fails(1, "NaN", "sql", "SELECT sum(n) FROM t")
-
-    def test_times_intervals_and_dates(self):
-        self.twins("t", [("2 days", "9:05:00", "2026-03-29", "2026-03-29T00:30:00", "2026-03-29T01:00:00+01:00"),
-                         ("10 days", "10:00:00", "infinity", "2026-03-29T02:30:00", "2026-03-29T00:00:00Z"),
-                         ("1 mon", "23:00:00", "0044-03-15 BC", "2026-03-29T03:15:00", "2026-03-29T06:00:00Z")],
-                   span="interval", clock="time", day="date", wall=LOCAL_TIME, at="timestamp")
-        self.gives("SELECT min(span), max(span), min(clock), min(day), max(day) FROM t", "2 days,1 mon,9:05:00,0044-03-15 BC,infinity")
-        self.fails(1, "::interval", "sql", "SELECT span FROM plain_t WHERE span > '3 days'")
-        self.gives("SELECT span FROM t WHERE span > '3 days' AND clock >= '10:00'", "10 days 1 mon")
-        self.gives("SELECT count(*) FROM t WHERE day = '2026/03/29' AND at = '2026-03-29'", "1", "--time-zone", "UTC")
-        self.gives("SELECT count(DISTINCT at), max(at) - min(at) FROM t", "2,06:00:00")
-        self.gives("SELECT day + 3, sum(span) FROM t WHERE clock < '10:00' GROUP BY 1", "2026-04-01,2 days")
-        # The clocks of Berlin skip 02:30 on that day.
-        self.gives("SELECT max(wall) FROM {t}", "2026-03-29T03:15:00", "--time-zone", "Europe/Berlin", guessed="2026-03-29T02:30:00")
-
-    def test_padded_and_empty_text(self):
-        self.twins("t", [("AB  ", "1"), ("AB", ""), ("ABC ", "2")], code=PADDED, note="text")
-        self.gives("SELECT count(*) FROM {t} WHERE code = 'AB'", "2", guessed="1")
-        self.gives("SELECT code || '.', length(code), count(*) FROM {t} GROUP BY code ORDER BY code", "AB.,2,2 ABC.,3,1",
-                   guessed="AB.,2,1 AB  .,4,1 ABC .,4,1")
-        self.assertEqual(self.column("SELECT code FROM t WHERE code LIKE '% '"), ["AB  ", "ABC "])
-        self.gives("SELECT count(note) FROM {t}", "3", guessed="2")
-
-    def test_uuids_bytes_and_booleans(self):
-        name = "a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11"
-        self.twins("t", [(name, "/w==", True), (name.upper(), "AA==", False)], id="uuid", data="bytes", ok="boolean")
-        self.gives("SELECT count(DISTINCT id), max(data) FROM {t}", "1,/w==", guessed="2,AA==")
-        self.gives(rf"SELECT data FROM t WHERE id = '{name.replace('-', '')}' AND data = '\xff' AND ok = 'yes'", "/w==")
-
     def test_a_division_of_integers_keeps_its_fraction_and_shows_both_casts(self):
         self.twins("t", [(4, "1"), (5, "2")], qty=INTEGER, price="decimal")
         for division, form, whole, exact in (("qty / 2", "sum({})", 4, "4.5"), ("sum(qty) / count(*)", "{}", 4, "4.5"),
@@ -234,31 +78,6 @@ class Ending(Types):
                 self.assertEqual((Decimal(cells), said), (Decimal(expected), ""), cast)
         for statement in "SELECT qty / 2 FROM plain_t", "SELECT price / 2, qty / 2.0, qty / price FROM t":
             self.assertEqual(self.answer(statement)[1], "")
-
-    def test_a_column_of_one_described_source_needs_no_alias(self):
-        self.twins("orders", [(1, 7, "2.50")], id=INTEGER, customer=INTEGER, amount="decimal")
-        self.table("customers", [("7", {"id": 7, "land": "PT", "extra": "x"})])
-        self.describe("customers", id=INTEGER, land="text")
-        joined = "SELECT {} FROM {} o JOIN customers c ON c.id = o.customer"
-        self.gives("SELECT land, sum(amount) FROM orders o JOIN customers c ON c.id = customer GROUP BY c.land ORDER BY land", "PT,2.50")
-        for column, topic, pattern, cell in (("id", "orders", r"several topics.*write (o\.id) or c\.id", "1"),
-                                             ("extra", "orders", r"no topic of the join.*(c\.extra)", "x"),
-                                             ("lnad", "orders", r"did you mean .(land).\?", "PT"),
-                                             ("land", "plain_orders", r"does not begin with the alias.*(c\.land)", "PT")):
-            said = self.fails(2, "(?s)" + pattern, "sql", joined.format(column, topic)).err.decode()
-            self.gives(joined.format(re.search(pattern, said, re.S)[1], topic), cell)
-
-    def test_misfits_are_read_as_without_a_description_and_counted(self):
-        self.twins("t", [(1, "low"), (2, "odd"), ("three", "high"), (None, "high")], id={**INTEGER, "nullable": False}, p=PRIORITY)
-        cells, said = self.answer("SELECT p FROM t ORDER BY p")
-        self.assertEqual(cells, "low high high odd")
-        self.assertRegex(said, "do not fit the description of t.*: 1; the first is in .*offset 1, where p is .odd.")
-        self.assertRegex(self.answer("SELECT id, p FROM t")[1], "do not fit the description of t.*: 3;")
-        for topic in "t", "plain_t":
-            self.fails(1, "offset 2.*three", "sql", f"SELECT sum(id) FROM {topic}")
-        self.table("rows", [("1", {"p": "odd"}), ("2", {"p": "odd"}), ("1", {"p": "low"}), ("2", None)])
-        self.describe("rows", p=PRIORITY)
-        self.gives('SELECT max(p) FROM "rows"', "low")
 
 
 class Continuous(Types):
@@ -277,6 +96,11 @@ class Continuous(Types):
         self.put("t", [("a", "{\"p\":\"medium\"}"), ("b", None)])
         self.await_rows("present", {"least": "medium", "most": "medium", "n": 2})
         self.await_rows("ever", {"least": "low", "most": "high", "n": 3})
+
+    def test_a_former_name_that_older_records_have_is_not_read_silently(self):
+        self.table("t", [("a", {"amount": 1}), ("a", {"total": 1})])
+        self.describe("t", total=INTEGER)
+        self.await_log(self.insert("INSERT INTO out SELECT sum(amount) AS n FROM t"), "amount is no column of topic t")
 
     def test_keys_go_by_type_in_groups_and_joins_also_after_a_restart(self):
         def sales(*rows):

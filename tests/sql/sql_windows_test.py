@@ -38,8 +38,6 @@ class Days(SqlWorld):
                     shown = self.ok("streams", "run", "a", *DAILY, "--window", f"{size}d", "--advance", "1d", "--time-zone", name, "-e")
                     rows = [json.loads(line.split(b"\t")[1]) for line in shown.out.splitlines()]
                     self.assertEqual([(row["start"] // 1000, row["end"] // 1000, row["count"]) for row in rows], expected)
-        for size, warns in (("6 hours", True), ("24 hours", True), ("1 hour", False), ("1 day", False)):
-            self.assertEqual(b"aligned to UTC" in self.ok("sql", *BERLIN, f"SELECT 1 FROM t GROUP BY tumble(at, '{size}')").err, warns)
 
     def test_hours_are_no_days_in_the_flags_either(self):
         self.stream("t", SALES[:3])
