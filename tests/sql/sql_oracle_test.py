@@ -47,6 +47,14 @@ ATTEMPT = """CREATE FUNCTION attempt(query text) RETURNS text LANGUAGE plpgsql A
     EXCEPTION WHEN OTHERS THEN RETURN to_json(SQLSTATE || ' ' || SQLERRM); END $$;"""
 
 
+def start_oracle(on_exit):
+    """A server with the database `oracle`, which orders text by its bytes, and has attempt()."""
+    server = Postgres(on_exit, "fsync=off", "timezone=UTC", "jit=off")
+    server.sql("postgres", "CREATE DATABASE oracle TEMPLATE template0 LC_COLLATE 'C' LC_CTYPE 'C.UTF-8'")
+    server.sql("oracle", ATTEMPT)
+    return server
+
+
 class AgainstPostgres(SqlWorld):
     def load(self, server, rng):
         for name, rows in make_rows(rng).items():
@@ -110,14 +118,8 @@ class AgainstPostgres(SqlWorld):
         self.assertGreater(rows, 5 * len(statements))
         return failures
 
-    def start_postgres(self):
-        server = Postgres(self.addCleanup, "fsync=off", "timezone=UTC", "jit=off")
-        server.sql("postgres", "CREATE DATABASE oracle TEMPLATE template0 LC_COLLATE 'C' LC_CTYPE 'C.UTF-8'")
-        server.sql("oracle", ATTEMPT)
-        return server
-
     def test_generated_statements(self):
-        rng, server = random.Random(SEED), self.start_postgres()
+        rng, server = random.Random(SEED), start_oracle(self.addCleanup)
         self.load(server, rng)
         for compare in (self.compare_classes_of_characters, self.compare_changes_of_the_clocks, self.compare_other_spellings):
             with self.subTest(compare.__name__):
@@ -126,7 +128,7 @@ class AgainstPostgres(SqlWorld):
         self.assertTrue(0 < self.compare_generated(server, [generator.statement() for _ in range(COUNT)]) < COUNT / 5)
 
     def compare_csv_files(self, count):
-        rng, server = random.Random(SEED), self.start_postgres()
+        rng, server = random.Random(SEED), start_oracle(self.addCleanup)
         tables = [f"file{i}" for i in range(8)]
         self.table(tables[0])
         for name in tables:

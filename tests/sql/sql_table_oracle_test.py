@@ -9,9 +9,8 @@ import signal
 import unittest
 from collections import Counter
 
-from connect_servers import Postgres
 from rows import as_record
-from sql_oracle_test import ATTEMPT
+from sql_oracle_test import start_oracle
 from sql_world import parse
 from statements import Generator, quoted
 from table_history import TableHistory
@@ -190,9 +189,7 @@ class Batch:
 
 class GeneratedQueries(TableWorld):
     def check(self, count, disturbances):
-        self.server = Postgres(self.addCleanup, "fsync=off", "timezone=UTC", "jit=off")
-        self.server.sql("postgres", "CREATE DATABASE oracle TEMPLATE template0 LC_COLLATE 'C' LC_CTYPE 'C.UTF-8'")
-        self.server.sql("oracle", ATTEMPT)
+        self.server = start_oracle(self.addCleanup)
         self.counts = Counter()
         for seed, done in enumerate(range(0, count, AT_ONCE), SEED):
             if done > 0:
