@@ -24,7 +24,7 @@ foreach(part equivalence functions insert members oracle postgres reports result
   pessoa_starts(pessoa-streams sql.${part})
 endforeach()
 pessoa_starts(pessoa-connect sql.postgres)
-foreach(part pipeline_oracle table_faults table_oracle table_size table_updates)
+foreach(part nested pipeline_oracle table_faults table_oracle table_size table_updates)
   add_test(NAME sql.${part} COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/sql_${part}_test.py)
   set_tests_properties(sql.${part} PROPERTIES ENVIRONMENT "${environment}" TIMEOUT 3600 COST ${starts_early} PROCESSORS ${busy_slots})
   pessoa_starts(pessoa-streams sql.${part})

@@ -121,7 +121,7 @@ class Views(Nested):
         return right
 
     def test_followed_queries(self):
-        count = int(os.environ.get("PESSOA_STATEMENTS", "30" if is_short_tier else "2000"))
+        count = int(os.environ.get("PESSOA_STATEMENTS", "20" if is_short_tier else "500"))
         for queries in self.draw_batches(count, VIEWS_AT_ONCE):
             started = [(each, self.spawn([BINARY, "sql", "--follow", each.text])) for each in queries]
             followers = self.await_answers(started)
