@@ -84,6 +84,9 @@ private:
 } // namespace
 
 sql::query_failure fail_misspelling(const std::string& topic, const sql::misspelling& of) {
+  if (of.found.empty())
+    return {ec::invalid_argument, joined("no record of ", topic, " has the member ", of.written, of.others),
+            "correct the name; or, if the absent member is meant, also test it with IS NULL"};
   return {ec::invalid_argument,
           joined("no record of ", topic, " has the member ", of.written,
                  of.is_described ? ", but its description has " : ", but some have ", of.found),

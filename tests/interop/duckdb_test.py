@@ -12,12 +12,12 @@ ORDERS = b"id,shop,customer,amount\n1,Porto,7,9\n2,=o'k $(x),8,100\n3,Porto,8,\n
 ANSWERS = {
     "SELECT median(amount) FROM orders": "20.0",
     "SELECT percentile_cont(0.5) WITHIN GROUP (ORDER BY amount) FROM orders -- the middle\n;": "20.0",
-    "WITH orders AS (SELECT sum(amount) s FROM orders GROUP BY shop), b(t) AS (SELECT s FROM orders) SELECT avg(t) FROM b": "64.5",
-    "SELECT id FROM orders WHERE amount > (SELECT avg(amount) FROM orders) AND shop IS NOT DISTINCT FROM '=o''k $(x)'": "2",
-    "SELECT id FROM (SELECT id, row_number() OVER (PARTITION BY shop ORDER BY amount DESC) n FROM orders) t WHERE n = 2": "1",
+    "WITH orders AS (SELECT sum(amount) s FROM orders GROUP BY shop), b(t) AS (SELECT s FROM orders) SELECT median(t) FROM b": "64.5",
+    "SELECT id FROM orders WHERE amount > (SELECT median(amount) FROM orders) AND shop IS NOT DISTINCT FROM '=o''k $(x)'": "2",
+    "SELECT id FROM (SELECT id, count(*) OVER (PARTITION BY shop ORDER BY amount DESC) n FROM orders) t WHERE n = 2": "1",
     "SELECT sum(amount) OVER () FROM orders o, shop.customers WHERE customers.id = o.customer AND name = 'Ana' LIMIT 1": "29",
-    'SELECT (SELECT count(*) FROM changes("shop.customers") WHERE extract(year from _time) > 2000) FROM shop.customers': "4",
-    "SELECT string_agg(shop, '+' ORDER BY id) FROM orders WHERE customer = 7": "Porto+Porto"}
+    'SELECT (SELECT count_if(true) FROM changes("shop.customers") WHERE extract(year from _time) > 2000) FROM shop.customers': "4",
+    "SELECT listagg(shop, '+' ORDER BY id) FROM orders WHERE customer = 7": "Porto+Porto"}
 
 
 class DuckDb(SqlWorld):

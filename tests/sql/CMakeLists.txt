@@ -18,7 +18,7 @@ set_tests_properties(sql.runner PROPERTIES TIMEOUT 300)
 # The command on real nodes, and beside a real PostgreSQL.
 set(environment "PESSOA_BIN=$<TARGET_FILE:pessoa>"
   "PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/system:${CMAKE_SOURCE_DIR}/tests/chaos:${CMAKE_SOURCE_DIR}/tests/connect")
-foreach(part equivalence functions insert members oracle postgres reports results saved_forms select split_keys types windows)
+foreach(part equivalence functions insert members oracle postgres reports results saved_forms select split_keys types views windows)
   add_test(NAME sql.${part} COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/sql_${part}_test.py)
   set_tests_properties(sql.${part} PROPERTIES ENVIRONMENT "${environment}" TIMEOUT 600 COST ${starts_early} PROCESSORS ${busy_slots})
   pessoa_starts(pessoa-streams sql.${part})

@@ -17,20 +17,22 @@ BOUND = "ON a.id = b.id AND b.at BETWEEN a.at AND a.at + interval '1 hour'"
 REFUSED = [
     ("SELECT * FROM my^-topic", '"my-topic"'), ("SELECT ^user FROM orders", '"user"'), ("SELECT * FROM ^order", '"order"'),
     ("SELECT 'é', id,\n  ^end FROM orders", '"end"'), ("SELECT value^#>>'{a}' FROM orders", "customer.address.city"),
-    ("^WITH a AS (SELECT 1) SELECT * FROM a", "duckdb -c"), ("SELECT id FROM orders ^UNION SELECT 1", "each part"),
-    ("SELECT ^(SELECT 1)", "subqueries"), ("SELECT ^sum(id) OVER () FROM orders", "tumble"), ("^DELETE FROM orders", "only SELECT"),
-    ("SELECT id FROM orders OFFSET ^-1", "OFFSET 10"), ("SELECT ^DISTINCT ON (id) id FROM orders", "latest"),
-    ("SELECT * FROM orders a, ^people b", "WHERE"), ("SELECT * FROM orders a RIGHT JOIN ^people b ON a.id = b.id", "LEFT JOIN"),
+    ("WITH ^RECURSIVE a AS (SELECT 1) SELECT * FROM a", "duckdb -c"), ("SELECT id FROM orders ^EXCEPT SELECT 1", "NOT EXISTS"),
+    ("SELECT ^sum(id) OVER () FROM orders", "tumble"), ("^DELETE FROM orders", "only SELECT"),
+    ("SELECT id FROM orders OFFSET ^-1", "OFFSET 10"), ("INSERT INTO out SELECT DISTINCT ON (id) ^id FROM orders", "--follow"),
+    ("SELECT * FROM orders a, ^people b", "WHERE"),
+    ("INSERT INTO out SELECT * FROM orders a RIGHT JOIN ^people b ON a.id = b.id", "right, full or cross"),
     ("SELECT * FROM orders a NATURAL JOIN ^people b", "needs ON"), ("SELECT * FROM orders a JOIN ^people b ON a.id < b.id", "equality"),
     ("SELECT ^id FROM orders a JOIN people b ON a.id = b.id", "a.id or b.id"),
-    ("SELECT * FROM orders a JOIN ^orders b ON a.id = b.id", "BETWEEN"),
-    (f"SELECT count(*) FROM orders a JOIN orders b {BOUND} GROUP BY ^tumble(a.at, '1 s')", "cannot have a window"),
+    ("INSERT INTO out SELECT * FROM orders a JOIN ^pairs b ON a.id = b.id", "BETWEEN"),
+    (f"INSERT INTO out SELECT count(*) FROM orders a JOIN pairs b {BOUND} GROUP BY ^tumble(a.at, '1 s')", "cannot have a window"),
     ("SELECT id::^float FROM orders", "numeric"), ("SELECT at::timestamptz + ^interval '1 moon' FROM orders", "2 months"),
     ("SELECT ^shop, count(*) FROM orders", "GROUP BY"), ("SELECT id FROM orders WHERE ^count(*) > 1", "HAVING"),
     ("SELECT sum(id) AS total FROM orders HAVING ^total > 1", "repeat its expression"), ("SELECT ^median(id) FROM orders", "avg"),
     ("SELECT at::date ^- at FROM orders", "x::date"), ("SELECT coalesce(^at, date '2026-12-31') FROM orders", "x::date"),
     ("SELECT ^stddev(amount) FROM orders GROUP BY shop", "no function 'stddev'"), ("SELECT ^interval '1.5' hour", "'90' minute"),
-    ("SELECT ^string_agg(DISTINCT id, ',') FROM orders GROUP BY shop", "no function 'string_agg'"),
+    ("INSERT INTO out SELECT ^string_agg(id, ',') FROM orders GROUP BY shop", "cannot have string_agg"),
+    ("INSERT INTO out SELECT id, ^shop AS _key FROM orders", "GROUP BY the key"),
     ("SELECT ^percentile_cont(0.5) WITHIN GROUP (ORDER BY id) FROM orders", "duckdb -c"),
     ("INSERT INTO out SELECT ^(SELECT 1) AS n FROM orders", "another INSERT"), ("INSERT INTO out SELECT id FROM orders OFFSET ^1", "ends"),
     ("SELECT CASE WHEN id > 0 THEN 1 ^/ 0 END FROM orders", "division by zero"),
@@ -41,7 +43,7 @@ REFUSED = [
     ("SELECT shop ~ ^'(' FROM orders", "RE2"), ("SELECT id FROM orders ORDER BY ^2", "position"),
     ("SELECT id FROM orders ^FOR UPDATE", "lock"), (r"SELECT shop ~ ^'\bo' FROM orders", r"(^|\W)"),
     (r"SELECT shop ~ ^'\w{900}' FROM orders", "[A-Za-z0-9_]"),
-    ("SELECT count(*) FROM orders GROUP BY ^hop(at, '1 min', '5 min')", "every =>"), ("SELECT ^sum(DISTINCT id) FROM orders", "only count"),
+    ("SELECT count(*) FROM orders GROUP BY ^hop(at, '1 min', '5 min')", "every =>"),
     ("SELECT ^tumble(at, '1 s') FROM orders GROUP BY 1", "window_start"),
     ("INSERT INTO out SELECT id FROM orders ORDER BY ^id", "SELECT that ends"), ("INSERT INTO out SELECT ^now() FROM orders", "_time"),
     ("INSERT INTO out SELECT ^count(DISTINCT id) FROM orders", "DISTINCT"), ("INSERT INTO out SELECT id ^+ 1 FROM orders", "AS"),
@@ -54,14 +56,10 @@ class Select(SqlWorld):
     def test_the_forms_that_refusals_name_work(self):
         self.stream("orders", [{"id": 1, "customer": 7, "at": "2026-01-05T10:00:00Z"}])
         self.table("people", [("7", {"id": 7})])
-        bound = "AND b._time BETWEEN a._time AND a._time + interval '1 hour'"
         for refused, advice, followed in (
                 ("1 FROM orders o, people c", "WHERE c.id = o.customer", "1 FROM orders o, people c WHERE c.id = o.customer"),
-                ("1 FROM orders a, orders b WHERE a.id = b.id", "add to WHERE: " + bound, "{} " + bound),
-                ("1 FROM orders a JOIN orders b USING (id)", "write ON for USING, and add: " + bound,
-                 "1 FROM orders a JOIN orders b ON a.id = b.id " + bound),
-                ("customer FROM orders INTERSECT SELECT id FROM people", "use a join",
-                 "1 FROM orders JOIN people p ON p.id = orders.customer"),
+                ("customer FROM orders INTERSECT SELECT id FROM people", "use IN",
+                 "1 FROM orders WHERE customer IN (SELECT id FROM people)"),
                 ("count(*) OVER (ORDER BY at) FROM orders", "tumble(at, '1 minute')",
                  "count(*) FROM orders GROUP BY tumble(at, '1 minute')"),
                 ("percentile_disc(0) WITHIN GROUP (ORDER BY id) FROM orders", "min or max", "min(id) FROM orders"),
@@ -72,9 +70,13 @@ class Select(SqlWorld):
                 ("coalesce(at, date '2026-01-01') FROM orders", "x::date", "count(coalesce(at::date, date '2026-01-01')) FROM orders")):
             with self.subTest(refused):
                 self.assertIn(advice, self.fails(2, "try: ", "sql", "SELECT " + refused).err.decode())
-                self.assertEqual(self.column("SELECT " + followed.format(refused)), [] if "OFFSET" in advice else [1])
-        self.fails(2, "a query for each part", "sql", "SELECT id FROM orders UNION SELECT id FROM people")
-        self.assertEqual([self.column(f"SELECT id FROM {topic}") for topic in ("orders", "people")], [[1], [7]])
+                self.assertEqual(self.column("SELECT " + followed), [] if "OFFSET" in advice else [1])
+        self.stream("payments", [{"id": 1}])
+        bound = "AND b._time BETWEEN a._time AND a._time + interval '1 hour'"
+        for sources, advice in ("orders a, payments b WHERE a.id = b.id", "add to WHERE: "), ("orders a JOIN payments b USING (id)", "add: "):
+            self.assertIn(advice + bound, self.fails(2, "try: ", "sql", "INSERT INTO out SELECT a.id FROM " + sources).err.decode())
+        self.insert("INSERT INTO paid (id, _key) SELECT a.id, a.customer FROM orders a, payments b WHERE a.id = b.id " + bound, "--grace", "0s")
+        self.assertEqual(self.await_written("paid", 1)[0][1], {"id": 1, "_key": 7})
         self.fails(2, "let another INSERT write", "sql", "INSERT INTO out SELECT n + 1 AS m FROM (SELECT id AS n FROM orders) t")
         self.insert("INSERT INTO middle SELECT id AS n FROM orders")
         self.await_written("middle", 1)
@@ -83,13 +85,13 @@ class Select(SqlWorld):
 
     def test_the_line_for_duckdb_has_the_time_zone(self):
         for flags, zone in ((), "UTC"), (("--time-zone", "Asia/Tokyo"), "Asia/Tokyo"), (("--time-zone=-0330",), "GMT-03:30"):
-            self.assertIn(f"SET TimeZone = $${zone}$$;", self.fails(2, "duckdb", "sql", *flags, "SELECT (SELECT 1)").err.decode())
+            self.assertIn(f"SET TimeZone = $${zone}$$;", self.fails(2, "duckdb", "sql", *flags, "SELECT median(1)").err.decode())
 
     def test_no_line_for_duckdb_is_printed_that_would_misread_a_subscript(self):
         self.stream("t")
         said = self.fails(2, "x->>0", "sql", "SELECT median(id) FROM t WHERE tags[0] = 'red'").err
         self.assertNotIn(b"duckdb -c", said)
-        self.fails(2, "duckdb -c", "sql", "SELECT (SELECT 1), (string_to_array(tags, ','))[1], ARRAY[1] FROM t")
+        self.fails(2, "duckdb -c", "sql", "SELECT sum(1) OVER (), (string_to_array(tags, ','))[1], ARRAY[1] FROM t")
 
     def test_a_time_that_becomes_text_is_in_the_time_zone(self):
         self.stream("t", [{"at": "2026-01-05T10:00:00.5Z"}])
@@ -109,7 +111,7 @@ class Select(SqlWorld):
                 self.assertIn(remedy, ended.err.decode())
         self.assertEqual(self.column("SELECT 0" + " + 1" * 990), [990])
         self.assertEqual(self.column("SELECT '‘a’\u00a0≥' AS \"‘b’\" -- `c`"), ["‘a’\u00a0≥"])
-        self.assertIn(b"a record's own key is _key", self.ok("sql", "SELECT key FROM pairs").err)
+        self.fails(1, "a record's own key is _key", "sql", "SELECT key FROM pairs")
         self.fails(2, "more than 2000 tokens", "sql", "SELECT 0" + " + 1" * 5000)
         self.fails(4, "no topic 'ordrs'", "sql", "SELECT * FROM ordrs")
         self.fails(2, "no record is late", "sql", "--grace", "1s", "SELECT 1")

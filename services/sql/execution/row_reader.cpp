@@ -114,10 +114,10 @@ std::string describe(const std::string& topic, record_origin of) {
 row_reader::row_reader(const plan& of, size_t source, part_decoder decode, content_finder find_content)
     : source_(of.sources[source]), index_(place_in_row(source)), wording_(of.wording),
       decode_(std::move(decode)), found_(source_.fields.size()), was_absent_(source_.fields.size()),
-      refuses_repeats_(!source_.is_table && !of.only_lists), empty_cells_(source_, find_content),
-      spellings_(of, source, std::move(find_content)), order_(of, source), misfits_(of, source),
-      similar_(source_.fields.size()), hidden_members_(source_.hidden_members),
-      versions_(make_version_watch(of, source_)) {
+      refuses_repeats_(!source_.is_table && !of.only_lists), refuses_unknown_names_(of.tree != nullptr),
+      empty_cells_(source_, find_content), spellings_(of, source, std::move(find_content)),
+      order_(of, source), misfits_(of, source), similar_(source_.fields.size()),
+      hidden_members_(source_.hidden_members), versions_(make_version_watch(of, source_)) {
   for (const auto& name : hidden_members_)
     in_value_.add({path_step{name}}, std::nullopt);
   for (size_t slot = 0; slot < source_.fields.size(); ++slot) {
@@ -216,6 +216,22 @@ bool row_reader::is_absence_expected(size_t slot) const {
   return absent.is_guess;
 }
 
+// An array may be shorter, and coalesce tests for NULL.
+bool row_reader::is_unknown(size_t slot) const {
+  const auto& absent = source_.fields[slot];
+  return refuses_unknown_names_ && absent.described == nullptr && !absent.has_alternative
+         && !absent.path.empty() && !absent.path.back().index
+         && (records_ > 0 || is_undescribed(source_, absent));
+}
+
+std::string row_reader::list_other_names(size_t slot) const {
+  return list_names(first_members()) + suggest_record_column(source_.fields[slot].name);
+}
+
+named_values row_reader::first_members() const {
+  return first_value_.empty() ? named_values{} : members_of(first_value_);
+}
+
 bool row_reader::is_former_column(size_t slot) const { return found_[slot] && was_absent_[slot]; }
 
 void row_reader::warn_of_former_columns(std::vector<std::string>& out) {
@@ -236,10 +252,11 @@ std::vector<misspelling> row_reader::misspellings() const {
   std::vector<misspelling> out;
   for (size_t slot = 0; slot < found_.size(); ++slot)
     if (const auto& each = source_.fields[slot];
-        is_former_column(slot) ? source_.is_table && find_meant_path(source_, each).has_value()
-                               : !found_[slot] && !similar_[slot].empty() && !is_absence_expected(slot))
+        is_former_column(slot)
+            ? source_.is_table && find_meant_path(source_, each).has_value()
+            : !found_[slot] && (!similar_[slot].empty() || is_unknown(slot)) && !is_absence_expected(slot))
       out.push_back({slot, spell_member(each.from, each.path), similar_[slot],
-                     find_meant_path(source_, each).has_value()});
+                     find_meant_path(source_, each).has_value(), list_other_names(slot)});
   return out;
 }
 
@@ -265,7 +282,7 @@ std::vector<std::string> row_reader::take_warnings(bool at_end) {
   has_warned_ = true;
   const auto& found = records_ < sampled_records ? found_ : found_in_sample_;
   const auto count = std::min(records_, sampled_records);
-  const auto members = first_value_.empty() ? named_values{} : members_of(first_value_);
+  const auto members = first_members();
   for (const auto& [name, member] : members)
     if (source_.qualifiers.contains(name) && std::holds_alternative<json_tree>(member)) {
       const auto text = to_sql({{name}});
@@ -274,14 +291,13 @@ std::vector<std::string> row_reader::take_warnings(bool at_end) {
                            ".x to reach into that, or choose another alias"));
     }
   for (size_t slot = 0; slot < found.size(); ++slot)
-    if (!found[slot] && !source_.fields[slot].is_guess)
+    if (!found[slot] && !source_.fields[slot].is_guess && (!is_unknown(slot) || is_absence_expected(slot)))
       out.push_back(
           joined(source_.fields[slot].name, " is NULL so far: the first ", count,
                  count == 1 ? " record of " : " records of ", source_.topic, count == 1 ? " has" : " have",
                  " no such member",
                  similar_[slot].empty() ? list_names(members) : "; did you mean " + similar_[slot] + "?",
                  suggest_record_column(source_.fields[slot].name)));
-  first_value_ = {};
   return out;
 }
 

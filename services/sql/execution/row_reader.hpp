@@ -29,11 +29,12 @@ struct source_row {
 // The text of a key or a value, valid until that part is decoded again. Throws data_error or query_failure.
 using part_decoder = std::function<std::string_view(bool is_key, std::string_view bytes)>;
 
-// A member that no record has had so far, while a record or a closed description has a similar name.
+// A member that no record has had so far. Without a plan tree, a record or a closed description must have a similar name.
 struct misspelling {
   size_t slot;
-  std::string written, found; // without a qualifier
+  std::string written, found; // without a qualifier; the latter is empty if no name is similar
   bool is_described = false;  // the similar name is from the topic's description
+  std::string others = {};    // for a message: the names that there are
 };
 
 class row_reader {
@@ -71,6 +72,10 @@ private:
   void note_similar_names(field::origin part, std::string_view text);
   void note_json_text(size_t slot, const value& cell);
   [[nodiscard]] bool is_absence_expected(size_t slot) const;
+  // Neither a record nor the description has it, although one of them could.
+  [[nodiscard]] bool is_unknown(size_t slot) const;
+  [[nodiscard]] named_values first_members() const;
+  [[nodiscard]] std::string list_other_names(size_t slot) const;
   // Only some records have it, and the description does not: it may have been renamed.
   [[nodiscard]] bool is_former_column(size_t slot) const;
   void warn_of_former_columns(std::vector<std::string>& out);
@@ -89,7 +94,7 @@ private:
   size_t records_ = 0;
   std::string first_value_; // for the names that it has
   bool has_warned_ = false;
-  bool refuses_repeats_;
+  bool refuses_repeats_, refuses_unknown_names_;
   empty_cells empty_cells_;
   member_spellings spellings_;
   code_watch codes_{source_};

@@ -44,7 +44,7 @@ std::string name_tree_construct(const syntax& node) {
 // The preview of a query that would take one record at a time shows what that would write.
 bool needs_tree(const statement& of, const plan_options& options) {
   if (of.target || of.select.empty()) return false;
-  if (options.now_micros || find_tree_construct(of)) return true;
+  if (options.now_micros || find_tree_construct(of) || has_key_alias(of)) return true;
   if (of.sources.empty()) return false;
   return std::ranges::any_of(clauses_of(of), [](const syntax* each) { return contains(*each, reads_clock); })
          || (plan_source(of.sources.front(), options).is_table && (of.sources.size() > 1 || is_grouped(of)));
@@ -60,6 +60,13 @@ void check_continuous(const statement& of) {
 }
 
 void check_takes_records(const statement& of) {
+  // A connector's target has no name, and it takes its key from such a result.
+  if (const auto key = std::ranges::find(of.select, "_key", &select_item::alias);
+      key != of.select.end() && !of.target.value_or("").empty())
+    throw refusal{
+        key->value.position, "an INSERT cannot choose its key with AS _key",
+        "GROUP BY the key, or choose another name; for a member that is called _key, leave out AS and "
+        "write INSERT INTO topic (_key, ...)"};
   const auto found = find_tree_construct(of);
   if (found && of.target)
     throw refusal{

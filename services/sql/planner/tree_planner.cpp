@@ -12,15 +12,6 @@ namespace pessoa::sql {
 
 namespace {
 
-// A plain _key in the select list stays a member of the value.
-bool has_key_alias(const query_syntax& query) {
-  if (!query.branches.empty()) return has_key_alias(*query.branches.front());
-  const bool is_union =
-      !query.sources.empty() && query.sources.front().query && query.sources.front().alias == "";
-  return is_union ? has_key_alias(*query.sources.front().query)
-                  : std::ranges::contains(query.select, "_key", &select_item::alias);
-}
-
 // Returns the columns of the keys.
 std::vector<syntax> add_keys(const statement& of, bound_query& query, column_registry& registry,
                              const plan& planned) {
@@ -48,6 +39,14 @@ bool only_lists(const logical_plan& tree, const plan& of) {
 }
 
 } // namespace
+
+bool has_key_alias(const query_syntax& query) {
+  if (!query.branches.empty()) return has_key_alias(*query.branches.front());
+  const bool is_union =
+      !query.sources.empty() && query.sources.front().query && query.sources.front().alias == "";
+  return is_union ? has_key_alias(*query.sources.front().query)
+                  : std::ranges::contains(query.select, "_key", &select_item::alias);
+}
 
 void plan_tree(const statement& of, const plan_options& options, plan& out) {
   const auto tree = std::make_shared<tree_plan>();
