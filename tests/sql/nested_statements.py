@@ -8,13 +8,15 @@ from dataclasses import dataclass, field, replace
 
 from nested_tables import DESCRIBED, TABLES, VALUES, literal
 
-CHARACTERS_MAX = 2500  # within the limit of tokens
+CHARACTERS_MAX, SCANS_MAX = 2500, 40  # within the limits of a statement
 CONSTRUCTS = {
     "WITH", "WITH used twice", "column list", "subquery in FROM", "star", "IN", "NOT IN", "EXISTS", "NOT EXISTS", "scalar aggregate",
     "scalar with LIMIT", "scalar by key", "correlated", "further correlation", "two levels", "subquery under OR", "subquery in CASE",
     "subquery in the select list", "subquery in HAVING", "UNION", "UNION ALL", "DISTINCT", "DISTINCT ON", "LIMIT", "OFFSET",
     "row_number", "rank", "dense_rank", "JOIN", "LEFT JOIN", "RIGHT JOIN", "FULL JOIN", "USING", "comma", "equality under OR",
-    "json_agg", "array_agg", "string_agg", "bool_and", "bool_or", "aggregate with DISTINCT", "FILTER", "unnest"}
+    "json_agg", "array_agg", "string_agg", "bool_and", "bool_or", "aggregate with DISTINCT", "FILTER", "unnest", "ANY", "ALL",
+    "IN with a row", "correlated without an equality", "correlated with a farther query", "correlated inside FROM",
+    "outer column in the select list", "CROSS JOIN", "WITH ORDINALITY", "unnest in the select list", "WITH inside"}
 
 
 @dataclass(frozen=True)
@@ -42,6 +44,7 @@ class Query:
     columns: dict  # the kind of each name
     is_ordered: bool = False
     constructs: frozenset = frozenset()
+    scans: int = 0  # the places in which it reads a topic
 
 
 class NestedGenerator:
@@ -49,20 +52,22 @@ class NestedGenerator:
         self.rng = rng
 
     def statement(self):
-        return next(query for query in (self.draw_statement() for _ in range(100)) if len(query.text) <= CHARACTERS_MAX)
+        drawn = (self.draw_statement() for _ in range(100))
+        return next(each for each in drawn if len(each.text) <= CHARACTERS_MAX and each.scans <= SCANS_MAX)
 
     def draw_statement(self):
-        self.used, self.names, self.views, self.view_uses = set(), 0, {}, Counter()
+        self.used, self.names, self.scans, self.views, self.view_uses = set(), 0, 0, {}, Counter()
         self.tables = self.rng.choice([DESCRIBED, DESCRIBED, list(TABLES), [each for each in TABLES if each not in DESCRIBED]])
         depth, definitions = self.rng.choice([1, 1, 2, 2, 3]), []
         for _ in range(self.rng.choice([0, 0, 0, 0, 1, 1, 2])):
             name, query = self.fresh("w"), self.query(depth - 1)
             names, columns = self.rename(query)
-            self.views[name], self.used = Query(name, columns, constructs=frozenset(self.used)), set()
+            self.views[name] = Query(name, columns, constructs=frozenset(self.used), scans=self.scans)
+            self.used, self.scans = set(), 0
             definitions.append(f"{name}{names} AS ({query.text})")
         query = self.query(depth, is_outermost=True)
         prefix = "WITH " + ", ".join(definitions) + " " if definitions else ""
-        return replace(query, text=prefix + query.text, constructs=frozenset(self.used))
+        return replace(query, text=prefix + query.text, constructs=frozenset(self.used), scans=self.scans)
 
     def fresh(self, prefix):
         self.names += 1
@@ -177,22 +182,34 @@ class NestedGenerator:
         if outer.outer:
             self.used.add("two levels")
         text, scope, conditions = self.sources(depth - 1, self.rng.choice([1, 1, 1, 2]), outer)
-        if self.chance(correlation, "correlated"):
+        if self.chance(0.08, "correlated without an equality"):
+            conditions.append(self.rng.choice([self.across(scope, outer, self.comparison()),
+                                               f"({self.across(scope, outer, '=')} OR {self.test(scope)})"]))
+        elif self.chance(correlation, "correlated"):
             conditions += [self.across(scope, outer, "=") for _ in range(1 + self.chance(0.12))]
             if self.chance(0.3, "further correlation"):
                 conditions.append(self.across(scope, outer, self.comparison()))
+        if outer.outer and self.chance(0.3, "correlated with a farther query"):
+            conditions.append(self.across(scope, outer.outer, self.rng.choice(["=", self.comparison()])))
         return self.filtered(text, scope, conditions, depth - 1), scope
 
     def subquery_test(self, scope, depth):
-        form, kind = self.construct("IN", "NOT IN", "EXISTS", "NOT EXISTS", "comparison"), self.kind(scope)
+        form, kind = self.construct(*["IN", "NOT IN", "EXISTS", "NOT EXISTS", "comparison"] * 3, "ANY", "ALL"), self.kind(scope)
         if form == "comparison":
             return f"{self.operand(scope, kind)} {self.comparison()} {self.scalar_subquery(scope, kind, depth)}"
         if form.endswith("EXISTS"):
             return f"{form} (SELECT {self.rng.choice(['1', '*'])} {self.subquery_rows(scope, depth, 0.9)[0]})"
-        if self.chance(0.25):
-            return f"{self.operand(scope, kind)} {form} ({self.query(depth - 1, [kind]).text})"
-        rows, inner = self.subquery_rows(scope, depth, 0.5)
-        return f"{self.operand(scope, kind)} {form} (SELECT {self.operand(inner, kind)} {rows})"
+        kinds = [kind] + [self.kind(scope)] * (form.endswith("IN") and self.chance(0.15, "IN with a row"))
+        operator = form if form.endswith("IN") else f"{self.rng.choice(['=', '<>', '<', '>='])} {form}"
+        tested = f"({', '.join(self.operand(scope, each) for each in kinds)}) {operator}"
+        scans_before = self.scans
+        if self.chance(0.3):
+            text = self.query(depth - 1, kinds, scope if self.chance(0.5) else None).text
+        else:
+            rows, inner = self.subquery_rows(scope, depth, 0.5)
+            text = f"SELECT {', '.join(self.operand(inner, each) for each in kinds)} {rows}"
+        self.scans += self.scans - scans_before  # a second copy may look for NULLs
+        return f"{tested} ({text})"
 
     def scalar_subquery(self, scope, kind, depth):
         form = self.construct("scalar aggregate", "scalar aggregate", "scalar with LIMIT", "scalar by key")
@@ -203,8 +220,14 @@ class NestedGenerator:
                     f"WHERE {inner.columns[0].text} = {self.column(scope, 'int', inner).text})")
         rows, inner = self.subquery_rows(scope, depth, 0.7)
         if form == "scalar aggregate":
-            return f"(SELECT {self.aggregate(inner, kind)} {rows})"
-        value = self.operand(inner, kind)
+            value = self.aggregate(inner, kind)
+            rows += f" HAVING count(*) {self.comparison()} {self.rng.randrange(3)}" * self.chance(0.15)
+        else:
+            value = self.operand(inner, kind)
+        if kind == "int" and self.chance(0.2, "outer column in the select list"):
+            value = self.rng.choice(["({} + {})", "coalesce({}, {})"]).format(value, self.column(scope, kind, inner).text)
+        if form == "scalar aggregate":
+            return f"(SELECT {value} {rows})"
         return f"(SELECT {value} {rows} ORDER BY {self.order([self.operand(inner, self.kind(inner)), value])} LIMIT 1)"
 
     # -- FROM ---
@@ -215,6 +238,7 @@ class NestedGenerator:
 
     def table(self):
         name = self.rng.choice(self.tables)
+        self.scans += 1
         return self.aliased(name, TABLES[name], name in DESCRIBED)
 
     def rename(self, query):
@@ -223,16 +247,20 @@ class NestedGenerator:
         columns = {self.fresh("c"): kind for kind in query.columns.values()}
         return f" ({', '.join(columns)})", columns
 
-    def source(self, depth):
+    def source(self, depth, outer):
         if self.views and self.chance(0.5):
             name = self.rng.choice(list(self.views))
             self.view_uses[name] += 1
+            self.scans += self.views[name].scans
             self.used |= self.views[name].constructs | {"WITH used twice" if self.view_uses[name] > 1 else "WITH"}
             return self.aliased(name, self.views[name].columns)
         if depth == 0 or not self.chance(0.35, "subquery in FROM"):
             return self.table()
-        query = self.query(depth - 1)
+        query = self.query(depth - 1, outer=outer if outer and self.chance(0.7, "correlated inside FROM") else None)
         names, columns = self.rename(query)
+        if self.chance(0.1, "WITH inside"):
+            name = self.fresh("w")
+            return self.aliased(f"(WITH {name}{names} AS ({query.text}) SELECT * FROM {name})", columns)
         return self.aliased(f"({query.text})", columns, names=names)
 
     def join_conditions(self, left, right, both):
@@ -244,7 +272,8 @@ class NestedGenerator:
 
     def sources(self, depth, count, outer=None):
         """The text behind FROM, its scope, and the conditions that its commas need."""
-        parts = [self.source(depth) for _ in range(count)]
+        # A full join cannot read an outer row.
+        parts = [self.source(depth, outer if count == 1 else None) for _ in range(count)]
         # Each name must be unique among all sources, also the later ones.
         whole = Scope([each for _, scope in parts for each in scope.columns], all(scope.is_described for _, scope in parts), outer)
         (text, left), conditions, joinable = parts[0], [], parts[0][1].columns
@@ -253,7 +282,9 @@ class NestedGenerator:
             text += "".join(f" {self.join_kind()} {each} USING ({name})" for each, _ in parts[1:])
             return text, replace(whole, merged=[Value(name, "int")] * 4), []
         for right_text, right in parts[1:]:
-            is_comma = self.chance(0.25, "comma")
+            is_comma, is_cross = self.chance(0.25, "comma"), count == 2 and self.chance(0.04, "CROSS JOIN")
+            if is_cross:
+                return f"{text} CROSS JOIN {right_text}", whole, []
             # ON sees nothing before a comma.
             earlier = left if is_comma else Scope(joinable)
             both = Scope(earlier.columns + right.columns, whole.is_described and count == 2, outer)
@@ -264,8 +295,11 @@ class NestedGenerator:
         lists = [each for each in joinable if each.kind.endswith("[]")]
         if lists and self.chance(0.1, "unnest"):
             chosen, element = self.rng.choice(lists), self.fresh("c")
-            unnested, scope = self.aliased(f"unnest({chosen.text})", {element: chosen.kind[:-2]}, names=f" ({element})")
-            text += self.rng.choice([", ", " CROSS JOIN "]) + unnested
+            is_counted = self.chance(0.3, "WITH ORDINALITY")
+            columns = {element: chosen.kind[:-2]} | ({self.fresh("c"): "int"} if is_counted else {})
+            unnested, scope = self.aliased(f"unnest({chosen.text})" + " WITH ORDINALITY" * is_counted, columns,
+                                           names=f" ({', '.join(columns)})")
+            text += self.rng.choice([", {}", " CROSS JOIN {}", " LEFT JOIN {} ON true"]).format(unnested)
             whole.columns += scope.columns * 4
         return text, whole, conditions
 
@@ -278,19 +312,21 @@ class NestedGenerator:
         self.rng.shuffle(conditions)
         return f"FROM {text}" + (" WHERE " + " AND ".join(conditions) if conditions else "")
 
-    def rows(self, depth):
+    def rows(self, depth, outer):
+        if outer:
+            return self.subquery_rows(outer, depth + 1, 1)
         text, scope, conditions = self.sources(depth, self.rng.choice([1, 1, 1, 2, 2, 3]))
         return self.filtered(text, scope, conditions, depth), scope
 
     # -- queries ---
 
-    def query(self, depth, kinds=None, is_outermost=False):
+    def query(self, depth, kinds=None, outer=None, is_outermost=False):
         """Unless `kinds` says otherwise, the first column is an int, so that anything can be joined with it."""
         kinds = kinds or ["int", *self.rng.choices(["int", "text", "text", "numeric", "boolean", "date"], k=self.rng.randrange(3))]
         shape = self.rng.choice([self.plain] * 4 + [self.grouped] * 3 + [self.union, self.distinct_on, self.ranked])
         if is_outermost and shape == self.grouped and self.chance(0.5):
-            return shape(depth, kinds + [self.rng.choice(["int[]", "text[]", "numeric[]"])])
-        query = shape(depth, kinds)
+            return shape(depth, kinds + [self.rng.choice(["int[]", "text[]", "numeric[]"])], None)
+        query = shape(depth, kinds, outer)
         if shape == self.distinct_on:
             return query
         is_limited = self.chance(0.2, "LIMIT")
@@ -312,16 +348,20 @@ class NestedGenerator:
             return self.value(scope, kind)
         return Value(f"({self.subquery_test(scope, depth)})", kind) if kind == "boolean" else self.value(scope, kind, depth)
 
-    def plain(self, depth, kinds):
-        rows, scope = self.rows(depth)
-        return self.select([self.item(scope, kind, depth) for kind in kinds], rows, "DISTINCT " * self.chance(0.2, "DISTINCT"))
+    def plain(self, depth, kinds, outer):
+        rows, scope = self.rows(depth, outer)
+        items = [self.item(scope, kind, depth) for kind in kinds]
+        lists = [each for each in scope.columns if each.kind == kinds[-1] + "[]"]
+        if lists and self.chance(0.15, "unnest in the select list"):
+            items[-1] = Value(f"unnest({self.rng.choice(lists).text})", kinds[-1])
+        return self.select(items, rows, "DISTINCT " * self.chance(0.2, "DISTINCT"))
 
-    def grouped(self, depth, kinds):
-        rows, scope = self.rows(depth)
+    def grouped(self, depth, kinds, outer):
+        rows, scope = self.rows(depth, outer)
         keys = [self.column(replace(scope, merged=[]), "int", scope)] * self.chance(0.8)
         keys += [self.value(scope, self.kind(scope))] * (bool(keys) and self.chance(0.3))
         # A subquery can read only a key that is a plain column.
-        outer = Scope([each for each in scope.columns if keys and each.name == keys[0].name and keys[0].text in (each.text, each.name)][:1],
+        shown = Scope([each for each in scope.columns if keys and each.name == keys[0].name and keys[0].text in (each.text, each.name)][:1],
                       is_described=False)
         depth *= bool(keys)
         items = []
@@ -330,20 +370,21 @@ class NestedGenerator:
             if fitting and self.chance(0.7):
                 items.append(fitting[0])
             elif depth > 0 and kind in VALUES and self.chance(0.1, "subquery in the select list"):
-                items.append(Value(self.scalar_subquery(outer, kind, depth), kind))
+                items.append(Value(self.scalar_subquery(shown, kind, depth), kind))
             else:
                 items.append(Value(self.aggregate(scope, kind), kind))
         if keys:
             rows += " GROUP BY " + ", ".join(each.text for each in keys)
         total = f"{self.aggregate(scope, 'int')} {self.comparison()} "
         if depth > 0 and self.chance(0.3, "subquery in HAVING"):
-            rows += " HAVING " + (total + self.scalar_subquery(outer, "int", depth) if self.chance(0.6) else self.condition(outer, depth))
+            rows += " HAVING " + (total + self.scalar_subquery(shown, "int", depth) if self.chance(0.6) else self.condition(shown, depth))
         elif keys and self.chance(0.25):
             rows += f" HAVING {total}{self.constant('int')}"
         return self.select(items, rows)
 
-    def union(self, depth, kinds):
-        first, *others = [self.query(max(depth - 1, 0), kinds) if depth and self.chance(0.4) else self.plain(max(depth - 1, 0), kinds)
+    def union(self, depth, kinds, _):
+        """Its branches cannot read an outer row."""
+        first, *others = [(self.query if depth and self.chance(0.4) else self.plain)(max(depth - 1, 0), kinds, None)
                           for _ in range(self.rng.choice([2, 2, 3]))]
 
         def branch(query):
@@ -351,22 +392,22 @@ class NestedGenerator:
 
         return Query(branch(first) + "".join(f" {self.construct('UNION', 'UNION ALL')} {branch(each)}" for each in others), first.columns)
 
-    def distinct_on(self, depth, kinds):
+    def distinct_on(self, depth, kinds, outer):
         self.used.add("DISTINCT ON")
-        rows, scope = self.rows(depth)
+        rows, scope = self.rows(depth, outer)
         keys = list(dict.fromkeys(self.operand(scope, self.kind(scope)) for _ in range(self.rng.choice([1, 1, 2]))))
         items = [self.value(scope, kind) for kind in kinds]
         order = self.order(dict.fromkeys([*keys, self.operand(scope, self.kind(scope)), *(each.text for each in items)]))
         return replace(self.select(items, f"{rows} ORDER BY {order}", f"DISTINCT ON ({', '.join(keys)}) "), is_ordered=True)
 
-    def ranked(self, depth, kinds):
+    def ranked(self, depth, kinds, outer):
         function = self.construct("row_number", "rank", "dense_rank")
         if self.chance(0.3, "star"):
-            inner = self.query(max(depth - 1, 0), kinds)
+            inner = self.query(max(depth - 1, 0), kinds, outer)
             text, scope = self.aliased(f"({inner.text})", inner.columns)
             rows, items = "FROM " + text, scope.columns
         else:
-            inner, (rows, scope) = None, self.rows(depth)
+            inner, (rows, scope) = None, self.rows(depth, outer)
             items = [self.value(scope, kind) for kind in kinds]
         partition = f"PARTITION BY {self.operand(scope, self.kind(scope))} " * self.chance(0.75)
         order = self.order([self.operand(scope, self.kind(scope)), *(each.text for each in items if function == "row_number")])
