@@ -168,6 +168,8 @@ private:
   static void flatten(logical_plan node, std::vector<logical_plan>& inputs, condition_list& conditions) {
     if (node.of != logical_plan::kind::filter && !node.is_join(join_kind::inner))
       return inputs.push_back(std::move(node));
+    // A key may bring in the right side of a CROSS JOIN first, and then the left side is the one that crosses.
+    if (node.inputs.size() > 1 && node.inputs.back().may_cross) node.may_cross = true;
     flatten(unwrapped(node), inputs, conditions);
     if (node.inputs.size() > 1) flatten(std::move(node.inputs.back()), inputs, conditions);
     conditions.append_range(node.conditions);
