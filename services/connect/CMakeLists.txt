@@ -65,7 +65,8 @@ pessoa_library(pessoa_connect_select
     select/topic_selection.cpp
   LINK pessoa_connect_command pessoa_schemas pessoa_sql)
 
-pessoa_library(pessoa_pgoutput SOURCES connectors/postgres/pgoutput.cpp connectors/postgres/row_encoder.cpp LINK pessoa_formats)
+pessoa_library(pessoa_pgoutput SOURCES connectors/postgres/pgoutput.cpp connectors/postgres/row_encoder.cpp LINK pessoa_formats
+  PRIVATE_LINK pessoa_types_text)
 
 pessoa_library(pessoa_connectors PRECOMPILED pessoa_cli_headers
   SOURCES

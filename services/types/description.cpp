@@ -167,6 +167,7 @@ data_type read_data_type(const description_object& in) {
     break;
   case data_kind::list:
   case data_kind::map: {
+    if (out.kind == data_kind::list) out.name = in.text("type_name").value_or("");
     const auto* elements = in.member("elements");
     out.parts.push_back(elements == nullptr ? described_column{}
                                             : read_described_column({*elements, in.place()}, ""));

@@ -35,7 +35,7 @@ class OnPostgres(CaptureWorld):
         self.catch_up(both)
         rows = [json.loads(value) for value in self.values("shop.typed")]
         expected = {"f": 1e100, "b": True, "n": "0.10", "t": 'a"\\\né', "j": {"a": [1, 2.5]}, "at": "2026-01-02 02:04:05.5+00",
-                    "raw": "\\x00ff", "list": "{1,NULL}", "d": 7}
+                    "raw": "\\x00ff", "list": [1, None], "d": 7}
         self.assertEqual(rows[:2], [{"id": 9007199254740993, **expected}, {"id": 2, **expected}])
         self.assertEqual([row["f"] for row in rows[2:]], ["NaN", "-Infinity"])
         self.assertEqual(self.differences("typed", "typed_copy"), [])

@@ -33,7 +33,7 @@ TYPES = {
     "jsonb NOT NULL": {"type": "json"},
     "mood": {"type": "enum", "type_name": "mood", "labels": ["sad", "so so", "glad"]},
     "humour": {"type": "enum", "type_name": "mood", "labels": ["sad", "so so", "glad"]},
-    "varchar(3)[]": {"type": "other", "type_name": "character varying(3)[]"},
+    "varchar(3)[]": {"type": "list", "type_name": "character varying(3)[]", "elements": {"type": "text", "length": 3}},
     "mood[]": {"type": "other", "type_name": "mood[]"},
     "timetz": {"type": "other", "type_name": "time with time zone"},
     "inet": {"type": "other", "type_name": "inet"}}

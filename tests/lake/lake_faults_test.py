@@ -61,7 +61,7 @@ COLUMNS = {
     "facts": ("jsonb", "(ARRAY['null', '\"a\"', '[1.50, {}]', '{\"a\": {\"b\": null}}'])[1 + floor(random() * 4)]::jsonb",
               lambda text: text.replace(" ", "")),
     "state": ("state", "(ARRAY['open', 'paid'])[1 + floor(random() * 2)]::state", str),
-    "tags": ("int[]", "ARRAY[1, floor(random() * 9)::int]", str),
+    "tags": ("int[]", "ARRAY[1, floor(random() * 9)::int]", lambda text: json.loads(f"[{text[1:-1]}]")),
 }
 
 

@@ -68,4 +68,5 @@ class CapturedWorld(TableWorld, ConnectWorld):
             ours = "{" + ",".join(f"{json.dumps(number)}:{result}" for number, result in cells) + "}"
             script += f"SELECT differences({quoted(expression)}, '{table}', {quoted(ours)});\n"
         differences = self.sql(script)
-        self.assertFalse(bool(differences), f"{len(differences)} differ:\n" + "\n".join(differences[:40]))
+        with self.subTest(table, zone=zone):
+            self.assertFalse(bool(differences), f"{len(differences)} differ:\n" + "\n".join(differences[:40]))

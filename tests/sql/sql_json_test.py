@@ -84,7 +84,7 @@ class Fields(TableWorld, ConnectWorld):
         self.until(lambda: self.written("of_table")[-1][1] == {"doc": {"sum": "1 mon", "max": "1 mon"}}, "the row is taken back")
         self.catch_up({"sink.out": {"type": "file", "topics": ["t"], "directory": self.path("out"),
                                     "select": """SELECT tags - 'a' || '["c"]' AS tags FROM changes(t) WHERE 'a' = ANY(tags)"""}})
-        self.assertEqual([json.loads(each.read_text()) for each in Path(self.path("out")).rglob("*.jsonl")], [{"tags": ["b", "c"]}])
+        self.assertEqual([json.loads(each.read_text())["value"] for each in Path(self.path("out")).rglob("*.jsonl")], ['{"tags":["b","c"]}'])
 
     def test_a_join_of_streams_can_span_a_month(self):
         self.stream("a", [{"id": 1, "at": "2026-01-01T00:00:00Z"}, {"id": 2, "at": "2026-02-01T00:00:00Z"}])

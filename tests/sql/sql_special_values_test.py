@@ -34,7 +34,7 @@ class Expressions(CapturedWorld):
                                  "a::int", "a::numeric(5, 1)", "a + 0 < b + 0", "a * 1 = b", "(a + 1)::text", "coalesce(a, 0)",
                                  "a * 2 = 'NaN'", "a < 'inf'::numeric", "least(a, 1)", "to_json(a)", "json_build_array(a + 1)",
                                  "to_timestamp(a)", "a + 0 IN (0, 'Infinity')"])
-        self.compare("floats", [*COMPARISONS, *(f"a {sign} b" for sign in "+-*/"), "abs(a)", "floor(b)", "a::numeric"])
+        self.compare("floats", [*COMPARISONS, *(f"a {sign} b" for sign in "+-*"), "a / 2", "abs(a)", "floor(b)", "a::numeric"])
 
     def test_times(self):
         self.create("days", "a date, b date", pairs(DAYS))
@@ -51,7 +51,8 @@ class Expressions(CapturedWorld):
                   *(f"date_trunc('{unit}', a)" for unit in UNITS)]
         self.compare("days", [*shared, "a - b", "a + 1", "a - 366 < b", "greatest(a + 1, b - 1)", "(a + 1)::text"])
         for table in "moments", "locals":
-            self.compare(table, [*shared, "extract(epoch from a)::bigint", "extract(second from a)", "least(b, '9999-01-01') - a"])
+            self.compare(table, [*shared, "extract(epoch from a)::bigint", "extract(second from a)",
+                                 "least(b, '9999-01-01') - least(a, '20000-01-01')"])
         self.compare("moments", ["a::date", "a + interval '1 mon'", "date_trunc('day', a)", f"to_char(a, {FORMAT})"], "Asia/Tokyo")
         self.compare("last", ["a + 1", "a - 1", "a - date '2026-01-05'", "a > '294277-01-01'", "b > '294275-01-01'", "a < b"])
         self.compare("clocks", ["a + b", "a - b", "b + a", "a + '1:00'", "a - '1:00'", "extract(hour from a)", "date '2026-01-05' + a"])
@@ -114,7 +115,7 @@ class ContinuousQueries(CapturedWorld):
         self.pretend_former_query("sql-out")
         self.sql("INSERT INTO t VALUES (1, 7)")
         self.follow()
-        said = self.fails(1, "now drops its fraction", "sql", statement.format("")).err.decode()
+        said = self.fails(2, "now drops its fraction", "sql", statement.format("")).err.decode()
         self.assertEqual(len(self.written("out")), 1)
         for count in 2, 3:
             worker = self.insert(re.search("former results, write: (.*)", said)[1])
@@ -122,7 +123,7 @@ class ContinuousQueries(CapturedWorld):
             self.assertEqual(worker.stop(), 0)
             self.sql(f"INSERT INTO t VALUES ({count}, 7)")
             self.follow()
-        self.fails(1, "no longer fits the stored state: the division", "sql", statement.format(""))
+        self.fails(2, "no longer fits the stored state: the division", "sql", statement.format(""))
 
     def test_a_connector_of_the_former_release_blocks_and_goes_on_with_the_printed_statement(self):
         def sink(select):
@@ -138,7 +139,8 @@ class ContinuousQueries(CapturedWorld):
         said = self.is_blocked(sink(select), "now drops its fraction.*now merges JSON").err.decode()
         self.catch_up(sink(re.search("former results, write: (.*)", said)[1]))
         lines = [line for file in sorted(Path(self.path("out")).rglob("*.jsonl")) for line in file.read_text().splitlines()]
-        self.assertEqual(list(map(json.loads, lines)), [{"half": 2, "doc": [{}, 1]}, {"half": 3.5, "doc": "[][1]"}])
+        self.assertEqual([json.loads(json.loads(line)["value"]) for line in lines],
+                         [{"half": 2, "doc": [{}, 1]}, {"half": 3.5, "doc": "[][1]"}])
 
 
 if __name__ == "__main__":

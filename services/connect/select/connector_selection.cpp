@@ -110,6 +110,8 @@ public:
       const auto results = describe_selected(topics_.at(name).records.statement());
       described.json = results ? types::encode_description(*results) : "";
     }
+    for (const auto& [name, topic] : topics_)
+      PESSOA_CHECK(check_results(topic.records.statement()));
     return {};
   }
 
@@ -193,7 +195,6 @@ private:
       if (text == rules_.texts.end())
         return blocked("select has no statement for topic " + name, remedy_for_unselected(name));
       PESSOA_TRY(auto statement, compile_select(text->second, rules_.zone, name));
-      PESSOA_CHECK(check_results(statement));
       topics_.erase(name);
       at = topics_.try_emplace(name, std::move(statement)).first;
     }
@@ -217,7 +218,7 @@ private:
     const auto& before = topic.records.statement().values->sources.front().description;
     if (before ? now == *before : !now) {
       warn(topic.records.statement().values->warnings);
-      return {};
+      return check_results(topic.records.statement());
     }
     auto statement =
         compile_select(rules_.texts.at(rules_.texts.contains("") ? "" : name), rules_.zone, name,

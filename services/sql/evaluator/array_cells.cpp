@@ -32,6 +32,7 @@ std::optional<types::data_type> array_element_type(const types::data_type& descr
       {"interval", {interval}},
       {"json", {json}},
       {"jsonb", {json}}};
+  if (described.kind == list && described.name.ends_with("[]")) return described.parts.at(0).type;
   if (described.kind != other || !described.name.ends_with("[]") || described.name == "box[]")
     return std::nullopt;
   auto name = described.name.substr(0, described.name.size() - 2);
@@ -48,7 +49,7 @@ json_tree read_array(const value& cell, const types::data_type& element) {
   const auto write = [kind = element.kind](std::string& out, std::string_view each) {
     using enum types::data_kind;
     if (kind == boolean)
-      out += each == "t" ? "true" : "false";
+      out += types::parse_boolean(each).value_or(false) ? "true" : "false";
     else if (kind == json || ((kind == integer || kind == floating) && types::split_number(each)))
       out += each;
     else
@@ -60,10 +61,11 @@ json_tree read_array(const value& cell, const types::data_type& element) {
 }
 
 value array_element(const value& cell, const types::data_type& element, std::span<const int64_t> subscripts) {
-  // The bounds, as in [0:1][1:3]={...}, and the opening braces tell the dimensions.
+  // The bounds, as in [0:1][1:3]={...}, and the opening brackets tell the dimensions.
   const auto text = to_text(cell);
-  const auto bounds = std::string_view{text}.substr(0, text.find('{'));
-  if (text.find_first_not_of('{', bounds.size()) != bounds.size() + subscripts.size()) return {};
+  const char opening = std::holds_alternative<json_tree>(cell) ? '[' : '{';
+  const auto bounds = std::string_view{text}.substr(0, text.find(opening));
+  if (text.find_first_not_of(opening, bounds.size()) != bounds.size() + subscripts.size()) return {};
   value out = read_array(cell, element);
   for (size_t at = 0; const auto subscript : subscripts) {
     int64_t first = 1;

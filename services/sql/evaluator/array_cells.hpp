@@ -1,4 +1,4 @@
-// The cells of PostgreSQL's arrays, which its source describes as `other`, and writes as text such as {1,2}.
+// The cells of PostgreSQL's arrays, which its source writes as lists, or else as text such as {1,2}.
 #pragma once
 
 #include "services/sql/values/value.hpp"

@@ -5,6 +5,7 @@
 #include "services/sql/evaluator/json_paths.hpp"
 #include "services/sql/evaluator/operators.hpp"
 #include "services/sql/evaluator/text_functions.hpp"
+#include "services/types/array_text.hpp"
 
 #include <algorithm>
 
@@ -185,6 +186,23 @@ value remove_from(const value& tree, const value& what) {
   return as_jsonb(make_tree(array_of(elements)));
 }
 
+// '{a,b}' beside an array that has arrived as a list.
+void fit_array_constants(expressions& operands) {
+  const auto list = std::ranges::find_if(operands, [](const expression& each) {
+    return is_json_tree(each) && each.described->kind == types::data_kind::list
+           && array_element_type(*each.described);
+  });
+  if (list == operands.end()) return;
+  const auto described = list->described;
+  for (auto& each : operands) {
+    if (each.of != type::literal || !types::array_as_json(to_text(each.evaluate({})))) continue;
+    each.evaluate =
+        make_constant(type::member, read_array(each.evaluate({}), described->parts.at(0).type)).evaluate;
+    each.of = type::member;
+    each.described = described;
+  }
+}
+
 void add_leaves(const std::string& array, values& out) {
   for (auto& each : elements_of(array))
     if (const auto* inner = tree_in(each, '['))
@@ -246,7 +264,10 @@ expression cast_to_json(expression of, bool sorts, const expression_compiler& co
 }
 
 bool fit_json_constants(expressions& operands, const expression_compiler& compiler) {
-  if (std::ranges::none_of(operands, is_json)) return false;
+  if (std::ranges::none_of(operands, is_json)) {
+    fit_array_constants(operands);
+    return false;
+  }
   for (auto& each : operands)
     if (each.of == type::literal) {
       const auto text = to_text(each.evaluate({}));

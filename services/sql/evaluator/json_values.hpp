@@ -21,6 +21,7 @@ expression to_json(expression of, const expression_compiler& compiler);
 // ::json, or ::jsonb if it `sorts`: text is parsed.
 expression cast_to_json(expression of, bool sorts, const expression_compiler& compiler);
 // If one of them is_json(), the string constants among them become JSON. Returns whether one is.
+// Beside a list that is an array of PostgreSQL, '{a,b}' becomes such a list.
 bool fit_json_constants(expressions& operands, const expression_compiler& compiler);
 
 // Between commas. "array" is ARRAY[...].

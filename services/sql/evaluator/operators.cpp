@@ -271,6 +271,7 @@ expression compile_test(const syntax& node, expressions arguments, const express
 
 expression compile_concatenation(const syntax& node, expressions arguments,
                                  const expression_compiler& compiler) {
+  if (std::ranges::any_of(arguments, is_json_tree)) fit_json_constants(arguments, compiler);
   if (auto json = compile_json_concatenation(node, arguments, compiler)) return std::move(*json);
   for (auto& each : arguments) {
     each.note_conversion(type::text);

@@ -1,4 +1,4 @@
-// Makes tags[1] an operation on the column tags where that is an array of PostgreSQL, whose cell is text.
+// Makes tags[1] an operation on the column tags where that is an array of PostgreSQL, whose cell may be text.
 #pragma once
 
 #include "services/sql/planner/plan.hpp"

@@ -125,7 +125,8 @@ bool fits_text(const std::string& text, const types::data_type& type) {
   case type_family::number:
     return type.kind != types::data_kind::integer && read_special_number(text);
   default:
-    return false;
+    // An array of PostgreSQL may be its text.
+    return type.kind == types::data_kind::list && type.name.ends_with("[]") && text.ends_with('}');
   }
 }
 
@@ -261,13 +262,12 @@ std::optional<value> cell_type::read_constant(const std::string& text) const {
 }
 
 std::optional<std::string> cell_type::spell_time_constant(const std::string& text) const {
+  if (const auto infinite = parse_infinity(text)) return format_date(*infinite);
   const auto key = read_time_constant(text);
   const auto* time = key ? std::get_if<time_value>(&*key) : nullptr;
-  if (time == nullptr || time->micros < types::time_micros_min || time->micros > types::time_micros_max)
-    return std::nullopt;
-  auto out = types::format_rfc3339(time->micros);
-  if (!type_->has_zone) out.resize(type_->kind == types::data_kind::date ? out.find('T') : out.size() - 1);
-  return out;
+  if (time == nullptr) return std::nullopt;
+  return type_->kind == types::data_kind::date ? format_date(wide_time{time->micros}.days())
+                                               : format_time(time->micros, type_->has_zone);
 }
 
 value cell_type::sort_key(const value& cell) const {

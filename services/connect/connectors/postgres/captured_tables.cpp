@@ -77,6 +77,7 @@ void follow_columns(captured_table& table, const table_facts& facts) {
 
 void refill(captured_table& table, std::string_view request) {
   table.add_need(need_for_refill(request));
+  table.has_lists = table.has_lists || request != earlier_rows_request;
   table.never_null =
       request == earlier_rows_request ? std::set<std::string>{} : not_null_names(table.columns);
 }
@@ -140,6 +141,7 @@ result<void> captured_tables::load_table(const table_facts& facts, const positio
   const auto stored = committed.find(state_key(facts.topic));
   if (stored == committed.end()) {
     if (is_followed) table.never_null.clear();
+    table.has_lists = !is_followed;
     if (has_line(list, facts.quoted_name() + ' ' + facts.topic))
       adopted_[state_key(facts.topic)] = table.encode();
     else

@@ -177,7 +177,7 @@ void change_decoder::describe(const pgoutput::relation& relation) {
       compare_partition(relation, open_.value_or(pgoutput::begin{}).transaction, *root);
     return;
   }
-  known.encoder = row_encoder{table->forms};
+  known.encoder = row_encoder{table->forms, table->has_lists};
   for (const auto& column : relation.columns) {
     const auto base = base_types_.find(column.type);
     if (table->enum_labels.contains(std::string{column.name}))

@@ -93,15 +93,24 @@ types::data_type record_type_of(const column_facts& of) {
   return {.kind = data_kind::other, .name = of.type_name};
 }
 
+// Its name tells readers that it has PostgreSQL's subscripts.
+types::data_type list_type_of(const column_facts& of) {
+  return {.kind = data_kind::list,
+          .name = of.type_name,
+          .parts = {{"", record_type_of({.type = list_element_of(of.type), .modifier = of.modifier})}}};
+}
+
 } // namespace
 
 types::record_description describe_records(const captured_table& table, bool with_key) {
   types::record_description out;
   for (const auto& column : table.columns) {
-    auto type = record_type_of(column);
+    const bool is_in_key = std::ranges::count(table.shape.key, column.name) > 0;
+    const bool is_list =
+        table.has_lists && !table.forms.values && !is_in_key && list_element_of(column.type) != 0;
+    auto type = is_list ? list_type_of(column) : record_type_of(column);
     type.is_hex = type.is_hex && !table.forms.values;
-    const bool is_filled =
-        table.never_null.contains(column.name) || std::ranges::count(table.shape.key, column.name) > 0;
+    const bool is_filled = table.never_null.contains(column.name) || is_in_key;
     // NOT NULL allows JSON's null.
     const bool is_nullable = !is_filled || type.kind == data_kind::json;
     out.columns.push_back({column.name, std::move(type), is_nullable});

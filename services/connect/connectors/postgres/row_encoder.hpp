@@ -1,4 +1,4 @@
-// Rows as JSON. Integers, finite floats, booleans and JSON keep their type; all else is PostgreSQL's text.
+// Rows as JSON. Integers, finite floats, booleans and JSON keep their type, and most arrays are lists; all else is PostgreSQL's text.
 #pragma once
 
 #include "services/connect/connectors/postgres/pgoutput.hpp"
@@ -8,6 +8,9 @@ namespace pessoa::connect {
 // The id of a built-in type that has a form of its own in JSON; 0 for the others.
 uint32_t json_type_named(std::string_view name);
 
+// The id of the elements of an array type that can be a list; 0 for the other types.
+uint32_t list_element_of(uint32_t type);
+
 // The parts that a schema will encode. They have bytes in base64 and timestamps in RFC 3339, as encoders take them.
 struct schema_forms {
   bool keys = false, values = false;
@@ -16,7 +19,8 @@ struct schema_forms {
 class row_encoder {
 public:
   row_encoder() = default;
-  explicit row_encoder(schema_forms forms) : forms_(forms) {}
+  // Arrays stay text without `has_lists`, for a schema, and in the columns of the key.
+  row_encoder(schema_forms forms, bool has_lists) : forms_(forms), has_lists_(has_lists && !forms.values) {}
 
   void add_column(std::string_view name, uint32_t type);
   // False if there is no such column.
@@ -39,11 +43,14 @@ private:
   enum class form : uint8_t { text, boolean, real, verbatim, bytes, timestamp, skipped };
   struct column {
     std::string name, member; // "id", "\"id\":"
-    form is;
+    form is;                  // of a list: that of its elements
+    bool is_list = false;
   };
+  static void append_text(std::string& out, form is, std::string_view text, bool for_schema);
   void append(std::string& out, size_t index, const pgoutput::cell& given, bool for_schema) const;
 
   schema_forms forms_;
+  bool has_lists_ = false;
   std::vector<column> columns_;
   std::vector<size_t> key_;
   size_t frame_bytes_ = 2;

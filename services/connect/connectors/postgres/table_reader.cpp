@@ -15,7 +15,7 @@ constexpr const char* bounds_query = R"(
   SELECT string_agg('(' || coalesce(pg_get_partition_constraintdef(id), 'true') || ')', ' OR ') FROM unnest($1::oid[]) AS id)";
 
 row_encoder encoder_for(const pg_rows& row, const captured_table& table, bool has_partition) {
-  row_encoder out{table.forms};
+  row_encoder out{table.forms, table.has_lists};
   for (int i = 0; i < row.columns() - (has_partition ? 1 : 0); ++i)
     out.add_column(row.column_name(i), row.column_type(i));
   for (const auto& name : table.shape.key)

@@ -29,12 +29,16 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(snapshot_need, cause, all_rows, 
                                                 writes_equal_rows, lacks_history, lacks_changes)
 
 void to_json(json& out, const table_state& state) {
-  out = {{"shape", state.shape}, {"need", state.need}, {"never_null", state.never_null}};
+  out = {{"shape", state.shape},
+         {"need", state.need},
+         {"never_null", state.never_null},
+         {"has_lists", state.has_lists}};
 }
 void from_json(const json& in, table_state& state) {
   in.at("shape").get_to(state.shape);
   in.at("need").get_to(state.need);
   if (in.contains("never_null")) in.at("never_null").get_to(state.never_null); // release 0.5 stored none
+  state.has_lists = in.value("has_lists", false);
 }
 
 namespace {

@@ -81,6 +81,7 @@ struct table_state {
   table_shape shape;
   snapshot_need need;
   std::set<std::string> never_null = {}; // columns that have been NOT NULL since the topic's first record
+  bool has_lists = true; // false: the topic began with arrays as text, which its readers and copies rely on
 
   [[nodiscard]] std::string encode() const;
   static std::optional<table_state> decode(const std::string& text);
