@@ -50,7 +50,9 @@ pessoa_library(pessoa_sql
     execution/row_mapper.cpp
     execution/row_reader.cpp
     execution/row_table.cpp
+    parser/expression_translator.cpp
     parser/parser.cpp
+    parser/statement_translator.cpp
     parser/statement_text.cpp
     parser/syntax.cpp
     planner/group_scope.cpp

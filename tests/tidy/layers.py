@@ -61,7 +61,8 @@ WRAPPED_BY = {"re2": ("protocol/group/topic_pattern.cpp", "services/sql/evaluato
                       "services/registry/json_schema/value_rules.cpp"),
               "sqlite": ("services/expressions/record_query.cpp",),
               "libpq": ("services/connect/connectors/postgres/pg_connection.cpp",),
-              "curl": ("schema/http/http_transport_posix.cpp",), "pg_query": ("services/sql/parser/parser.cpp",),
+              "curl": ("schema/http/http_transport_posix.cpp",),
+              "pg_query": ("services/sql/parser/parser.cpp", "services/sql/parser/parse_tree.hpp"),
               "boost": ("tools/console/http/request_parser.cpp", "services/sql/values/decimal.cpp",
                         "services/sql/operators/key_index.cpp"),
               "cctz": ("services/types/time_zone.cpp",), "arrow": ("services/lake/parquet_module.cpp",)}

@@ -1,5 +1,4 @@
-// Parses one statement with PostgreSQL's own parser, and refuses every part of its tree that the subset lacks. The only user
-// of libpg_query.
+// Parses one statement with PostgreSQL's own parser, and refuses every part of its tree that the subset lacks.
 #pragma once
 
 #include "pessoa/error.hpp"

@@ -58,6 +58,16 @@ row_use use_of_input(const logical_plan& node, size_t input, row_use above) {
           false};
 }
 
+// As in a comparison, a field without a description takes the type of a described number beside it.
+void read_fields_as_numbers(expressions& alternatives) {
+  if (std::ranges::none_of(alternatives,
+                           [](const expression& each) { return family_of(each) == type_family::number; }))
+    return;
+  for (auto& each : alternatives)
+    if (each.of == type::member && !each.described)
+      each.described = std::make_shared<const types::data_type>(types::data_type{types::data_kind::decimal});
+}
+
 class tree_compiler {
 public:
   tree_compiler(const logical_plan& tree, const plan_options& options, plan& out)
@@ -182,6 +192,7 @@ private:
       expressions alternatives;
       for (const auto& each : column.value.arguments)
         alternatives.push_back(scope_.compile_any(each));
+      read_fields_as_numbers(alternatives);
       scope_.define(column, choice_among(alternatives, compiler_));
       for (size_t i = 0; i < alternatives.size(); ++i)
         out.branches[i].push_back({column.id(), std::move(alternatives[i])});
