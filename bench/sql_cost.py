@@ -7,6 +7,7 @@ import statistics
 import subprocess
 import time
 
+from select_cost import compare_selects
 from world import BINARY, World
 
 SHOPS, START_MS, WINDOW_MS = 100, 1_767_607_200_000, 60_000
@@ -105,11 +106,14 @@ def main() -> None:
     parser.add_argument("--other", metavar="PESSOA", help="another build, whose flags are the base of the ratios")
     parser.add_argument("--builds", metavar="PESSOA", help="instead, compare SQL over streams and tables with that of another build")
     parser.add_argument("--memory", type=int, metavar="MIB", help="measure oversized queries instead; needs GNU time")
+    parser.add_argument("--selects", action="store_true", help="instead, compare queries that end with DuckDB, and with --other")
     options = parser.parse_args()
     world = World()
     world.setUp()
     try:
         world.start()
+        if options.selects:
+            return compare_selects(world, options.records, options.rounds, options.other)
         results = write_orders(world, options.records)
         if options.memory:
             measure_memory(world, options.memory)

@@ -40,11 +40,6 @@ bool expects_misses(const sql::source_plan& table) {
 
 } // namespace
 
-bool is_temporary(const client::error& why) {
-  if (why.code == ec::unknown_topic || why.code == ec::unknown_topic_id) return false;
-  return why.code == ec::timed_out || why.code == ec::disconnected || why.retriable();
-}
-
 bool is_captured_row(const client::received& record) {
   return !captured_row::header_of(record, "lsn").empty() && !captured_row::header_of(record, "op").empty();
 }

@@ -20,9 +20,6 @@
 
 namespace pessoa::query {
 
-// Whether a query waits for the cause to pass.
-bool is_temporary(const client::error& why);
-
 // Whether it has the headers of the PostgreSQL source.
 bool is_captured_row(const client::received& record);
 

@@ -14,6 +14,11 @@ constexpr std::chrono::milliseconds check_interval{50}, silent_wait_max{1000};
 
 } // namespace
 
+bool is_temporary(const client::error& why) {
+  if (why.code == ec::unknown_topic || why.code == ec::unknown_topic_id) return false;
+  return why.code == ec::timed_out || why.code == ec::disconnected || why.retriable();
+}
+
 client::result<topic_reader> topic_reader::open(const client::cluster& cluster, client::topic_info topic,
                                                 size_t fetch_bytes,
                                                 std::function<void(const std::string&)> say) {

@@ -8,6 +8,9 @@
 
 namespace pessoa::query {
 
+// Whether a query waits for the cause to pass.
+bool is_temporary(const client::error& why);
+
 class topic_reader final : public source_reader {
 public:
   // It fetches about `fetch_bytes` ahead. `say` gets the reasons for which it waits. A reader of a table reads past compaction.

@@ -35,8 +35,11 @@ public:
       }
       known->sources.push_back(source);
     }
-    for (;;) {
-      PESSOA_CHECK(step());
+    for (bool is_waiting = false;;) {
+      const auto stepped = step();
+      if (!stepped && !is_temporary(stepped.error())) return stepped;
+      if (!std::exchange(is_waiting, !stepped) && !stepped)
+        hooks_.warn("waiting: " + client::to_string(stepped.error()));
       PESSOA_CHECK(hooks_.end_step());
     }
   }

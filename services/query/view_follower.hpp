@@ -16,7 +16,7 @@ struct view_hooks {
 };
 
 // Each step reads all topics up to their high watermarks. It returns only with an error: that of a hook, overloaded (the
-// memory), or one of reading.
+// memory), or one of reading that no wait can cure.
 client::error follow_view(const client::cluster& cluster, const planned_query& query,
                           sql::memory_budget& memory, bool skips_bad_records, const view_hooks& hooks);
 

@@ -1,4 +1,5 @@
 """Views under --follow: what needs a node, a clock or the command."""
+import signal
 import time
 import unittest
 
@@ -57,6 +58,19 @@ class Views(SqlWorld):
         self.await_results(skipping, {"{}": {"total": 1}})
         self.await_log(skipping, "bad rows left out: 1")
         self.put("accounts", [("2", {"n": 2})])
+        self.await_results(view, {"{}": {"total": 3}})
+
+    def test_it_waits_for_a_node_that_is_down(self):
+        self.table("t", [("1", {"n": 1})])
+        view = self.follow("SELECT sum(n) AS total FROM t", "--client-config", "default.api.timeout.ms=1000",
+                           "--client-config", "request.timeout.ms=1000")
+        self.await_results(view, {"{}": {"total": 1}})
+        node = self.nodes[0].process
+        node.send_signal(signal.SIGSTOP)
+        self.addCleanup(node.send_signal, signal.SIGCONT)
+        self.await_log(view, "waiting: ")
+        node.send_signal(signal.SIGCONT)
+        self.put("t", [("2", {"n": 2})])
         self.await_results(view, {"{}": {"total": 3}})
 
     def test_it_stops_at_an_unknown_name_at_its_memory_and_at_a_replaced_topic(self):

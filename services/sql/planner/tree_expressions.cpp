@@ -51,6 +51,9 @@ void tree_expressions::define(const column_definition& column, const expression&
 
 void tree_expressions::define_as(const column_definition& column, expression reader) {
   if (reader.of == type::literal) reader.of = type::text;
+  // Each level of coalesce(x, x) would double them.
+  std::set<const member_use*> seen;
+  std::erase_if(reader.members, [&seen](const auto& each) { return !seen.insert(each.get()).second; });
   readers_.insert_or_assign(column.id(), std::move(reader));
 }
 
