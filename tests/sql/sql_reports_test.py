@@ -155,13 +155,15 @@ class Conditions(Reports):
         self.assertIn(self.path("file"), self.describe("count")["lastError"]["message"])
 
     def test_control_characters_do_not_reach_the_terminal(self):
-        statement = "INSERT INTO out SELECT amount + 1 AS n, '\x1b[2J\x07\u202e<b>' AS note FROM orders"
+        statement = "INSERT INTO out SELECT amount * 2 AS n, '\x1b[2J\x07\u202e<b>' AS note FROM orders"
         self.stream("orders", [{"amount": "\x1b]0;title\x07"}])
         self.fails(1, "offset 0", "sql", statement)
         self.assertEqual(self.describe("sql-out")["statement"], statement)
         self.assertIn(r"'\x1b[2J\x07\xe2\x80\xae<b>'", self.text("describe", "sql-out").lower().replace("[2j", "[2J"))
         # The planner quotes the statement in its error.
-        self.fails(2, "nothing", "sql", statement.replace("amount + 1", "nothing(amount)"))
+        Path(self.path("columns.json")).write_text('{"columns": [{"name": "amount", "type": "date"}]}')
+        self.ok("topic", "columns", "orders", "--set", self.path("columns.json"))
+        self.fails(2, "does not apply", "sql", statement)
         self.assertTrue(self.describe("sql-out")["lastError"]["atStart"])
         self.assertNotRegex(self.text("describe", "sql-out") + self.text("list"), "[\x00-\x08\x0b-\x1f\u202e]")
 

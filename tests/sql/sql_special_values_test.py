@@ -10,8 +10,8 @@ from captured_world import CapturedWorld
 
 INTEGERS = [0, 1, -7, 2, 46340, None]
 NUMBERS = ["NaN", "Infinity", "-Infinity", "0", "-2.5", "1e40", None]
-DAYS = ["infinity", "-infinity", "0044-03-15 BC", "0001-12-31 BC", "4700-01-01 BC", "0001-01-01", "9999-12-31", "12026-01-31", "290000-02-29",
-        "2026-01-05", None]
+DAYS = ["infinity", "-infinity", "0044-03-15 BC", "0001-12-31 BC", "4700-01-01 BC", "0001-01-01", "9999-12-31", "12026-01-31",
+        "290000-02-29", "2026-01-05", None]
 TIMES = [each and re.sub(r"^[\d-]{10,}", r"\g<0> 23:30:05.25", each) for each in DAYS]
 UNITS = ["year", "quarter", "month", "week", "day", "hour", "second"]
 FORMAT = "'YYYY-MM-DD Dy IYYY-IW DDD YY HH24:MI'"
@@ -28,8 +28,9 @@ class Expressions(CapturedWorld):
         self.create("numbers", "a numeric, b numeric", pairs(NUMBERS))
         self.create("floats", "a float8, b real", pairs(["NaN", "Infinity", "-Infinity", "0.5", None]))
         self.follow()
-        self.compare("integers", ["a / b", "c / a", "-a / 2", "(a + 1) * 3 / b", "a / '2'", "7 / a", "a / 2.0", "a::numeric / b", "abs(a) / 2",
-                                  "coalesce(a, 5) / 2", "a / length('abc')", "a / b / 2", "a % b / 2", "CASE WHEN a > 1 THEN a ELSE b END / 4"])
+        self.compare("integers", ["a / b", "c / a", "-a / 2", "(a + 1) * 3 / b", "a / '2'", "7 / a", "a / 2.0", "a::numeric / b",
+                                  "abs(a) / 2", "coalesce(a, 5) / 2", "a / length('abc')", "a / b / 2", "a % b / 2",
+                                  "CASE WHEN a > 1 THEN a ELSE b END / 4"])
         self.compare("numbers", [*COMPARISONS, *(f"a {sign} b" for sign in "+-*/%"), "-a", "abs(a)", "round(a, 1)", "floor(a)", "ceil(a)",
                                  "a::int", "a::numeric(5, 1)", "a + 0 < b + 0", "a * 1 = b", "(a + 1)::text", "coalesce(a, 0)",
                                  "a * 2 = 'NaN'", "a < 'inf'::numeric", "least(a, 1)", "to_json(a)", "json_build_array(a + 1)",
@@ -45,8 +46,8 @@ class Expressions(CapturedWorld):
         self.create("clocks", "a time, b interval", itertools.product(["00:00", "24:00", "06:22:00.5", None], ["1 mon -7 hours", "25:00"]))
         self.create("spans", "a interval, b interval", pairs(["80000000 years", "-80000000 years -1 day", "1 mon", "30 days", "-0.5 s"]))
         self.follow()
-        shared = [*COMPARISONS, "a + interval '1 mon 1 day'", "a - interval '1 year 01:00'", f"to_char(a, {FORMAT})", "a::date", "a < now()",
-                  "a::timestamptz < b", "a::timestamptz = 'infinity'", "a::date > b::date", "coalesce(a, 'infinity')",
+        shared = [*COMPARISONS, "a + interval '1 mon 1 day'", "a - interval '1 year 01:00'", f"to_char(a, {FORMAT})", "a::date",
+                  "a < now()", "a::timestamptz < b", "a::timestamptz = 'infinity'", "a::date > b::date", "coalesce(a, 'infinity')",
                   *(f"extract({unit} from a)" for unit in [*UNITS[:5], "dow", "doy", "isoyear"]), "date_part('year', a)",
                   *(f"date_trunc('{unit}', a)" for unit in UNITS)]
         self.compare("days", [*shared, "a - b", "a + 1", "a - 366 < b", "greatest(a + 1, b - 1)", "(a + 1)::text"])

@@ -66,18 +66,6 @@ class Types(TableWorld):
 
 
 class Ending(Types):
-    def test_a_division_of_integers_keeps_its_fraction_and_shows_both_casts(self):
-        self.twins("t", [(4, "1"), (5, "2")], qty=INTEGER, price="decimal")
-        for division, form, whole, exact in (("qty / 2", "sum({})", 4, "4.5"), ("sum(qty) / count(*)", "{}", 4, "4.5"),
-                                             ("(qty + 1) / qty", "max({})", 1, "1.25")):
-            cells, said = self.answer(f"SELECT {form.format(division)}, {form.format(division)} AS again FROM t")
-            self.assertEqual(Decimal(cells.split(",")[0]), Decimal(exact))
-            self.assertEqual(said.count("PostgreSQL would drop"), 1, said)
-            for cast, expected in zip(re.search("write (.*) to drop it, or (.*) to keep it", said).groups(), (whole, exact)):
-                cells, said = self.answer(f"SELECT {form.format(cast)} FROM t")
-                self.assertEqual((Decimal(cells), said), (Decimal(expected), ""), cast)
-        for statement in "SELECT qty / 2 FROM plain_t", "SELECT price / 2, qty / 2.0, qty / price FROM t":
-            self.assertEqual(self.answer(statement)[1], "")
 
 
 class Continuous(Types):

@@ -40,7 +40,7 @@ public:
   [[nodiscard]] std::optional<value> read(const value& cell) const;
   // The same for a string constant, which has the further spellings that PostgreSQL reads.
   [[nodiscard]] std::optional<value> read_constant(const std::string& text) const;
-  // Such a constant as a cell of a date or a timestamp is spelt. None if it is no finite time.
+  // Such a constant as a cell of a date or a timestamp is spelt. None if it is no time.
   [[nodiscard]] std::optional<std::string> spell_time_constant(const std::string& text) const;
 
   [[nodiscard]] value sort_key(const value& cell) const;
