@@ -122,8 +122,10 @@ private:
   }
 
   void check_names(size_t source, bool has_read_all) {
+    const auto has_member = [this](size_t other, size_t slot) { return ahead(other).has_member(slot); };
     for (const auto& each : query_.scan(source).reader().misspellings())
-      if (has_read_all || !ahead(source).has_member(each.slot))
+      if ((has_read_all || !has_member(source, each.slot))
+          && !is_in_other_branch(plan_, source, each.slot, has_member))
         throw fail_misspelling(plan_.sources[source].topic, each);
   }
 

@@ -1,9 +1,11 @@
 #include "services/query/topic_reader.hpp"
 
 #include "client/worker/remedy.hpp"
+#include "schema/base/shell_word.hpp"
 #include "services/reports/partition_choice.hpp"
 
 #include <algorithm>
+#include <ranges>
 #include <thread>
 
 namespace pessoa::query {
@@ -45,8 +47,22 @@ client::result<void> topic_reader::note_ends() {
   const bool is_first = scan_.ranges().empty();
   PESSOA_TRY(topic_, find_same_topic());
   PESSOA_CHECK(scan_.add_to_end(reports::partitions_of({topic_}), client::on_open_transaction::wait));
+  for (const auto& [at, range] : scan_.ranges())
+    starts_.try_emplace(at, range.start);
   // The scan goes by the name at first, and notices only a later deletion.
   if (is_first) PESSOA_CHECK(find_same_topic());
+  return {};
+}
+
+client::result<void> topic_reader::check_starts() const {
+  const auto partitions = std::ranges::to<std::vector>(starts_ | std::views::keys);
+  PESSOA_TRY(const auto logs, scan_.source().offsets_of(partitions));
+  for (size_t i = 0; i < logs.size(); ++i)
+    if (logs[i].start > starts_.at(partitions[i]))
+      return client::with_remedy(
+          ec::offset_out_of_range, "topic " + topic_.name + " has lost records that the results still have",
+          "start the query again; if retention has deleted them, first run: "
+              + command_for("topic alter", topic_.name, "-c retention.ms=-1 -c retention.bytes=-1"));
   return {};
 }
 

@@ -24,6 +24,8 @@ public:
   [[nodiscard]] bool is_done() const override { return scan_.is_done(); }
   // Whether no transaction is open below the ends; if one is, it waits a short time. Requires: no read() yet.
   client::result<bool> are_ends_stable();
+  // Error: offset_out_of_range, if records were deleted from the start since it first noted a partition's end.
+  [[nodiscard]] client::result<void> check_starts() const;
   // Passes on the records that come within a short time. An open transaction below an end holds it up.
   client::result<void> read(const record_visitor& visit) override;
   [[nodiscard]] client::scan_progress progress() const override { return scan_.progress(); }
@@ -43,6 +45,7 @@ private:
   client::topic_info topic_;
   client::scan scan_;
   std::function<void(const std::string&)> say_;
+  std::map<client::topic_partition, int64_t> starts_;
   std::optional<clock::time_point> quiet_since_;
   bool has_explained_ = false; // the present wait
 };

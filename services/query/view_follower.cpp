@@ -24,7 +24,6 @@ public:
               skips_bad_records) {}
 
   client::result<void> run(const client::cluster& cluster, size_t fetch_bytes) {
-    PESSOA_CHECK(check_member_names(cluster, query_, decoding_, [this] { return bool{hooks_.check()}; }));
     std::ranges::for_each(plan_.warnings, hooks_.warn);
     for (size_t source = 0; source < plan_.sources.size(); ++source) {
       const auto& topic = query_.topics[source];
@@ -60,12 +59,26 @@ private:
         PESSOA_CHECK(each.reader.read([&](const client::received& record) { add(each, record); }));
         PESSOA_CHECK(hooks_.check());
       }
+    for (const auto& each : inputs_)
+      PESSOA_CHECK(each.reader.check_starts());
+    PESSOA_CHECK(check_names());
     view_.step(std::chrono::system_clock::now().time_since_epoch() / std::chrono::microseconds{1},
                hooks_.publish);
     for (size_t source = 0; source < plan_.sources.size(); ++source)
       std::ranges::for_each(view_.scan(source).reader().take_warnings(true), hooks_.warn);
     if (const auto notice = plan_.zone.take_notice(plan_.wording)) hooks_.say(*notice);
     report_failures();
+    return {};
+  }
+
+  client::result<void> check_names() {
+    const auto has_member = [this](size_t source, size_t slot) {
+      return view_.scan(source).reader().has_found(slot);
+    };
+    for (size_t source = 0; source < plan_.sources.size(); ++source)
+      for (const auto& each : view_.scan(source).reader().misspellings())
+        if (!is_in_other_branch(plan_, source, each.slot, has_member))
+          return fail_misspelling(plan_.sources[source].topic, each).why;
     return {};
   }
 

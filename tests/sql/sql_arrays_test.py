@@ -5,7 +5,8 @@ import unittest
 from captured_world import CapturedWorld
 
 COLUMNS = "tags text[], ns int[], fs float8[], oks bool[], prices numeric(5, 2)[], raw bytea[], own ratios, docs jsonb[]"
-ROWS = [(r'{vip,"new york","NULL",NULL,"a\"\\,{",""}', "{{1,2},{3,NULL}}", "{1e30,NaN}", "{t,f}", "{1.5}", r'{"\\x00"}', "{0.5}", '{"null"}'),
+ROWS = [(r'{vip,"new york","NULL",NULL,"a\"\\,{",""}', "{{1,2},{3,NULL}}", "{1e30,NaN}", "{t,f}", "{1.5}", r'{"\\x00"}', "{0.5}",
+         '{"null"}'),
         ("{vip}", "[0:1]={5,6}", "{}", "{t}", "{}", None, None, None)]
 LISTS = [{"tags": ["vip", "new york", "NULL", None, 'a"\\,{', ""], "ns": [[1, 2], [3, None]], "fs": [1e30, "NaN"], "oks": [True, False],
           "prices": ["1.50"], "raw": ["\\x00"], "own": [0.5], "docs": '{"null"}'},

@@ -73,9 +73,11 @@ class Select(SqlWorld):
                 self.assertEqual(self.column("SELECT " + followed), [] if "OFFSET" in advice else [1])
         self.stream("payments", [{"id": 1}])
         bound = "AND b._time BETWEEN a._time AND a._time + interval '1 hour'"
-        for sources, advice in ("orders a, payments b WHERE a.id = b.id", "add to WHERE: "), ("orders a JOIN payments b USING (id)", "add: "):
+        for sources, advice in (("orders a, payments b WHERE a.id = b.id", "add to WHERE: "),
+                                ("orders a JOIN payments b USING (id)", "add: ")):
             self.assertIn(advice + bound, self.fails(2, "try: ", "sql", "INSERT INTO out SELECT a.id FROM " + sources).err.decode())
-        self.insert("INSERT INTO paid (id, _key) SELECT a.id, a.customer FROM orders a, payments b WHERE a.id = b.id " + bound, "--grace", "0s")
+        self.insert("INSERT INTO paid (id, _key) SELECT a.id, a.customer FROM orders a, payments b WHERE a.id = b.id " + bound,
+                    "--grace", "0s")
         self.assertEqual(self.await_written("paid", 1)[0][1], {"id": 1, "_key": 7})
         self.fails(2, "let another INSERT write", "sql", "INSERT INTO out SELECT n + 1 AS m FROM (SELECT id AS n FROM orders) t")
         self.insert("INSERT INTO middle SELECT id AS n FROM orders")

@@ -65,9 +65,6 @@ class Types(TableWorld):
             self.ok(*command.split())
 
 
-class Ending(Types):
-
-
 class Continuous(Types):
     def priorities(self, *labels, **rows):
         self.table("t", [(key, {"p": p}) for key, p in rows.items()])

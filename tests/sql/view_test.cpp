@@ -230,6 +230,19 @@ TEST_CASE("view: the first rows of an order follow their rows") {
        "ORDER BY k LIMIT 4) s"});
 }
 
+TEST_CASE("view: a missing side of a full join differs from a group of NULLs") {
+  check_histories("SELECT p.k, p.n, q.n AS m FROM (SELECT k, count(*) AS n FROM a GROUP BY k) p "
+                  "FULL JOIN (SELECT k, count(*) AS n FROM b GROUP BY k) q ON p.k = q.k");
+}
+
+TEST_CASE("view: a comparison with now() protects the conditions behind it") {
+  running_view followed{"SELECT id FROM a WHERE at > now() AND id / x > 0"};
+  followed.put("a", "1", R"({"id":1,"x":0,"at":1700000000})");
+  followed.put("a", "2", R"({"id":2,"x":1,"at":1900000000})");
+  followed.step();
+  CHECK(followed.results == keyed_texts{{"2", R"({"id":2})"}});
+}
+
 TEST_CASE("view: unions and lists follow their rows") {
   check_all({"SELECT x FROM a UNION SELECT k FROM b",
              "SELECT 'a' AS side, x FROM a UNION ALL SELECT 'b', x + 1 FROM b",

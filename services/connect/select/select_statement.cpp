@@ -34,7 +34,10 @@ std::optional<sql::refusal> find_clause_for_queries(const sql::statement& of) {
                                             : nullptr;
   if (ending == nullptr) {
     const auto found = sql::find_tree_construct(of);
-    return found ? std::optional{needs_query(found->position, "have " + found->name)} : std::nullopt;
+    if (!found) return std::nullopt;
+    return sql::refusal{found->position,
+                        "a connector takes one record at a time, so it cannot have " + found->name,
+                        "compute with the record's own fields, or run the statement with pessoa sql"};
   }
   return sql::refusal{ending->position, "a connector never ends, so it has no ORDER BY, LIMIT or OFFSET",
                       "leave it out, or run the query with pessoa sql"};

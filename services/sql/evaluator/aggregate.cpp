@@ -25,8 +25,9 @@ void add_distinct(accumulator& state, const std::string& key) {
     state.seen_bytes += set_node_bytes + heap_bytes(*at);
 }
 
-void add_input(accumulator& state, const std::string& input) {
-  state.seen_bytes += sizeof(std::string) + heap_bytes(state.inputs.emplace_back(input));
+void add_input(accumulator& state, const std::string& input, int64_t count = 1) {
+  state.seen_bytes +=
+      sizeof(state.inputs.front()) + heap_bytes(state.inputs.emplace_back(input, count).first);
 }
 
 // Whether PostgreSQL would give one of our bigint expressions at most 32 bits. It sums those as bigint, and others as numeric.
@@ -87,14 +88,14 @@ aggregate::aggregate(const syntax& node, const expression_compiler& compiler, bo
 
 // Its elements are spelt as JSON, and keep their type.
 void aggregate::compile_list(const syntax& node, const expression_compiler& compiler) {
-  const bool keeps_type = family_of(argument_) != type_family::none;
-  const auto element = argument_.described;
-  argument_ = to_json(std::move(argument_), compiler);
-  if (keeps_type) argument_.described = element;
-  list_type_ = std::make_shared<const types::data_type>(
-      types::data_type{.kind = types::data_kind::list,
-                       .name = node.name == array_agg_type_name ? node.name : "",
-                       .parts = {{"", *argument_.described}}});
+  const auto element = element_description(argument_);
+  const bool has_family = family_of(argument_) != type_family::none;
+  if (argument_.of != type::member || argument_.described)
+    argument_ = to_json(std::move(argument_), compiler);
+  if (has_family) argument_.described = element;
+  auto list = *array_type_of(element.get());
+  if (node.name != "array_agg") list.name.clear();
+  list_type_ = std::make_shared<const types::data_type>(std::move(list));
 }
 
 // As in PostgreSQL, DISTINCT sorts.
@@ -172,8 +173,8 @@ void aggregate::add(accumulator& state, const value& input) const {
 void aggregate::merge(accumulator& state, const accumulator& other) const {
   for (const auto& key : other.seen)
     add_distinct(state, key);
-  for (const auto& each : other.inputs)
-    add_input(state, each);
+  for (const auto& [each, count] : other.inputs)
+    add_input(state, each, count);
   state.count += other.count;
   if (!is_null(other.total)) add_to_total(state, other.total);
 }
@@ -202,36 +203,44 @@ value aggregate::sort_key_of(const value& member) const {
   return order_ ? order_->sort_key(member) : sort_key(member, zone_);
 }
 
-value aggregate::result_of_inputs(const std::vector<std::string>& inputs) const {
-  std::vector<std::pair<std::string_view, std::string_view>> ordered;
-  for (std::string_view each : inputs) {
-    const auto order = take_view(each);
-    ordered.emplace_back(order, each);
+value aggregate::result_of_inputs(const accumulator& state) const {
+  struct listed {
+    std::string_view order, rest;
+    int64_t count;
+  };
+  std::vector<listed> ordered;
+  for (const auto& [each, count] : state.inputs) {
+    std::string_view rest = each;
+    const auto order = take_view(rest);
+    ordered.push_back({order, rest, count});
   }
-  std::ranges::stable_sort(ordered, {}, [](const auto& each) { return each.first; });
+  std::ranges::stable_sort(ordered, {}, &listed::order);
   accumulator total;
   std::string text;
-  for (auto [order, rest] : ordered) {
+  for (auto [order, rest, count] : ordered) {
     const auto input = take_value(rest);
+    const auto separator = separator_ ? take_view(rest) : ",";
     if (std::string key; is_distinct_) {
       append_group_key(key, input);
-      if (!total.seen.insert(std::move(key)).second) continue;
+      count = total.seen.insert(std::move(key)).second ? 1 : 0;
     }
-    const bool is_first = total.count++ == 0;
-    if (function_ == function::list)
-      append_json(text += is_first ? '[' : ',', input);
-    else if (function_ == function::text)
-      text.append(is_first ? "" : take_view(rest)).append(*text_in(input));
-    else
-      add_to_total(total, input);
-    check_text_size(text.size());
+    for (; count > 0; --count) {
+      const bool is_first = total.count++ == 0;
+      if (function_ == function::list)
+        append_json(text += is_first ? "[" : separator, input);
+      else if (function_ == function::text)
+        text.append(is_first ? "" : separator).append(*text_in(input));
+      else
+        add_to_total(total, input);
+      check_text_size(text.size());
+    }
   }
   if (total.count == 0 || function_ < function::list) return result_of_total(total);
   return function_ == function::list ? value{json_tree{std::move(text += ']')}} : value{std::move(text)};
 }
 
 value aggregate::result_of(const accumulator& state) const {
-  return keeps_inputs_ ? result_of_inputs(state.inputs) : result_of_total(state);
+  return keeps_inputs_ ? result_of_inputs(state) : result_of_total(state);
 }
 
 value aggregate::result_of_total(const accumulator& state) const {

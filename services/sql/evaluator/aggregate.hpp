@@ -13,17 +13,15 @@ namespace pessoa::sql {
 // The state of one aggregate in one group.
 struct accumulator {
   int64_t count = 0;
-  value total;                          // the sum, or the best value so far
-  std::set<std::string> seen;           // of count(DISTINCT x), which is never stored
-  size_t seen_bytes = 0;                // also of the next
-  std::vector<std::string> inputs = {}; // of one that keeps all; never stored either
+  value total;                // the sum, or the best value so far
+  std::set<std::string> seen; // of count(DISTINCT x), which is never stored
+  size_t seen_bytes = 0;      // also of the next
+  std::vector<std::pair<std::string, int64_t>> inputs =
+      {}; // with their counts, of one that keeps all; never stored either
 };
 
 // Any input that is not NULL. Only the planner can spell its name.
 inline constexpr const char* any_value_name = ",any value";
-
-// Of the list that describes its result.
-inline constexpr std::string_view array_agg_type_name = "array_agg";
 
 bool is_aggregate(const syntax& node);
 // Whether the aggregate computes its result from the list of all inputs, as json_agg does.
@@ -64,7 +62,7 @@ private:
     return function_ != function::count && function_ < function::list;
   }
   [[nodiscard]] value listed_input(const value& input, const row& in) const;
-  [[nodiscard]] value result_of_inputs(const std::vector<std::string>& inputs) const;
+  [[nodiscard]] value result_of_inputs(const accumulator& state) const;
   [[nodiscard]] value result_of_total(const accumulator& state) const;
 
   void add_to_total(accumulator& state, const value& input) const;

@@ -225,7 +225,7 @@ expression compile_arithmetic(const syntax& node, expressions arguments,
                               const expression_compiler& compiler) {
   const char sign = node.name.front();
   const bool may_remove = sign == '-' && arguments.size() == 2 && may_be_json_tree(arguments[0]);
-  if (may_remove && (is_json_tree(arguments[0]) || is_json(arguments[0]) || is_json(arguments[1])))
+  if (may_remove && std::ranges::any_of(arguments, [](auto& x) { return is_json_tree(x) || is_json(x); }))
     return compile_removal(std::move(arguments), compiler);
   if (moves_clock(sign, arguments)) return compile_moved_clock(sign, std::move(arguments), compiler);
   apply_described_types(arguments, compiler);

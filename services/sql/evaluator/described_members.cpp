@@ -2,6 +2,7 @@
 
 #include "schema/base/crypto.hpp"
 #include "schema/base/joined.hpp"
+#include "services/sql/evaluator/integer_division.hpp"
 #include "services/sql/evaluator/member_links.hpp"
 #include "services/sql/evaluator/operators.hpp"
 #include "services/sql/values/comparison.hpp"
@@ -203,6 +204,34 @@ std::optional<types::data_type> widened(types::data_type type, const std::string
 
 type_family family_of(const expression& of) {
   return of.of == type::member && of.described ? family_of(*of.described) : type_family::none;
+}
+
+types::data_type computed_type(type of) {
+  switch (of) {
+  case type::boolean:
+    return {types::data_kind::boolean};
+  case type::bigint:
+    return {types::data_kind::integer};
+  case type::numeric:
+    return {types::data_kind::decimal};
+  case type::literal:
+  case type::text:
+    return {types::data_kind::text};
+  case type::date:
+    return {types::data_kind::date};
+  case type::timestamp:
+    return {.kind = types::data_kind::timestamp, .has_zone = true};
+  case type::interval:
+    return {types::data_kind::interval};
+  default:
+    return {};
+  }
+}
+
+std::shared_ptr<const types::data_type> element_description(const expression& of) {
+  if (of.of == type::member) return family_of(of) != type_family::none ? of.described : nullptr;
+  if (const auto bits = integer_bits_of(of); bits > 0) return make_type({types::data_kind::integer, bits});
+  return of.of == type::null ? nullptr : make_type(computed_type(of.of));
 }
 
 bool keeps_order(const std::vector<std::string>& labels, const std::vector<std::string>& more) {

@@ -11,6 +11,11 @@ namespace pessoa::sql {
 // type_family::none unless it is a member with a type that decides how it compares.
 type_family family_of(const expression& of);
 
+// The description of values that the statement computes.
+types::data_type computed_type(type of);
+// That of its values as elements of a list. Null unless it decides how they compare.
+std::shared_ptr<const types::data_type> element_description(const expression& of);
+
 // Whether `more` has all the labels, in their order.
 bool keeps_order(const std::vector<std::string>& labels, const std::vector<std::string>& more);
 

@@ -40,6 +40,7 @@ struct member_use {
   bool uses_type = false, uses_order = false;
   std::shared_ptr<member_use>
       parent; // see member_links.hpp; null in the root, which speaks for all that are linked
+  std::optional<size_t> union_column; // of which it is one branch, as a member of a star
   // -- of a root ---
   std::set<std::string> stand_ins; // the constants that are numbers, as in coalesce(price, '0.00')
   std::optional<bool> has_numbers; // decided once, before it matters; never under the first rules

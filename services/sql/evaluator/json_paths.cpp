@@ -152,7 +152,7 @@ struct slot_filler {
   static place element(place parent, int32_t index) {
     for (auto& each : parent->children)
       if (each.step.index == index) return enter(each);
-    return nullptr;
+    return index != path_step::any_index ? element(parent, path_step::any_index) : nullptr;
   }
   static bool wants(place at) { return at->slot.has_value(); }
   void take(place at, value&& member) const {
@@ -169,7 +169,9 @@ struct similar_member_finder {
   using place = size_t; // the number of matched steps, plus 1
 
   place enter(place parent, const path_step& step) {
-    if (found || parent > wanted.size() || wanted[parent - 1].index != step.index
+    if (found || parent > wanted.size()
+        || (wanted[parent - 1].index != step.index
+            && !(step.index && wanted[parent - 1].index == path_step::any_index))
         || !are_similar(wanted[parent - 1].name, step.name))
       return 0;
     path.resize(parent - 1);

@@ -222,6 +222,17 @@ bool is_json(const expression& of) {
   return of.of == type::member && of.described && *of.described == *json_type();
 }
 
+bool is_array(const expression& of) {
+  return of.of == type::member && of.described && array_element_type(*of.described);
+}
+
+std::shared_ptr<const types::data_type> array_type_of(const types::data_type* element) {
+  return std::make_shared<const types::data_type>(
+      types::data_type{.kind = types::data_kind::list,
+                       .name = "[]",
+                       .parts = {{"", element != nullptr ? *element : types::data_type{}}}});
+}
+
 bool is_json_tree(const expression& of) {
   using enum types::data_kind;
   return of.of == type::member && of.described
@@ -287,6 +298,30 @@ expression compile_json_function(const syntax& node, expressions arguments,
   return node.name == "to_jsonb" ? cast_to_json(std::move(out), true, compiler) : out;
 }
 
+// As in PostgreSQL, the other side is an array or an element, and a NULL array is empty.
+expression compile_array_concatenation(const syntax& node, const expressions& arguments,
+                                       const expression_compiler& compiler) {
+  compiler.operations()[node.position] = {to_text(node), typed_operation::meaning::merges_json};
+  const auto element = element_type_of(arguments[is_array(arguments[0]) ? 0 : 1]);
+  std::vector<std::pair<expression, bool>> operands; // and whether each is an element
+  for (const auto& each : arguments)
+    operands.emplace_back(to_json(each, compiler), is_typed(each.of) || family_of(each) != type_family::none);
+  expression out{type::member, [operands](const row& in) {
+                   values elements;
+                   bool has_part = false;
+                   for (const auto& [operand, is_element] : operands) {
+                     const auto part = operand.evaluate(in);
+                     if (is_null(part) && !is_element) continue;
+                     has_part = true;
+                     elements.append_range(tree_in(part, '[') != nullptr ? elements_of(*text_in(part))
+                                                                         : values{part});
+                   }
+                   return has_part ? make_tree(array_of(elements)) : value{};
+                 }};
+  out.described = array_type_of(element.get());
+  return out;
+}
+
 std::optional<expression> compile_json_concatenation(const syntax& node, const expressions& arguments,
                                                      const expression_compiler& compiler) {
   const auto &left = arguments[0], &right = arguments[1];
@@ -329,7 +364,10 @@ expression compile_removal(expressions arguments, const expression_compiler& com
       [](auto& given) { return remove_from(given[0], given[1]); }));
 }
 
-expression compile_subscripts(const syntax&, expressions arguments, const expression_compiler&) {
+expression compile_subscripts(const syntax& node, expressions arguments,
+                              const expression_compiler& compiler) {
+  compiler.operations()[position_of_name(node.arguments.front())] = {to_text(node),
+                                                                     typed_operation::meaning::takes_element};
   std::vector<int64_t> subscripts;
   for (size_t i = 1; i < arguments.size(); ++i)
     subscripts.push_back(std::get<int64_t>(arguments[i].evaluate({})));

@@ -16,6 +16,11 @@ bool is_json_tree(const expression& of);
 // Whether it is a member, and no description rules out an object or an array.
 bool may_be_json_tree(const expression& of);
 
+// Whether it is an array of PostgreSQL, of array_agg or of ARRAY[...], whose subscripts count from 1.
+bool is_array(const expression& of);
+// For expression::described of such an array. `element` may be null.
+std::shared_ptr<const types::data_type> array_type_of(const types::data_type* element);
+
 // to_json: values for append_json(), so that a described decimal is a number, and a time has the form of RFC 3339.
 expression to_json(expression of, const expression_compiler& compiler);
 // ::json, or ::jsonb if it `sorts`: text is parsed.
@@ -29,6 +34,9 @@ inline constexpr std::string_view json_functions =
     ",json_build_object,jsonb_build_object,json_build_array,jsonb_build_array,to_json,to_jsonb,array,";
 expression compile_json_function(const syntax& node, expressions arguments,
                                  const expression_compiler& compiler);
+// Requires: one of them is_array(), and none is a string constant.
+expression compile_array_concatenation(const syntax& node, const expressions& arguments,
+                                       const expression_compiler& compiler);
 // || on JSON. None if the operands are joined as text.
 std::optional<expression> compile_json_concatenation(const syntax& node, const expressions& arguments,
                                                      const expression_compiler& compiler);

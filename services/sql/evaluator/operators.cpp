@@ -1,6 +1,7 @@
 // Comparisons, logic, patterns, and the expressions that choose among their arguments.
 #include "services/sql/evaluator/operators.hpp"
 
+#include "services/sql/evaluator/array_cells.hpp"
 #include "services/sql/evaluator/described_members.hpp"
 #include "services/sql/evaluator/integer_division.hpp"
 #include "services/sql/evaluator/json_values.hpp"
@@ -269,8 +270,24 @@ expression compile_test(const syntax& node, expressions arguments, const express
           }};
 }
 
+// '{a,b}' beside an array.
+expression read_array_constant(const expression& literal, const expression& array) {
+  try {
+    return make_constant(type::member, read_array(literal.evaluate({}), *element_type_of(array)));
+  } catch (const data_error& e) {
+    throw refusal{literal.position, e.what(),
+                  "write ARRAY['a'] to append an element, or cast the array with ::text"};
+  }
+}
+
 expression compile_concatenation(const syntax& node, expressions arguments,
                                  const expression_compiler& compiler) {
+  if (std::ranges::any_of(arguments, is_array)) {
+    for (auto& each : arguments)
+      if (each.of == type::literal)
+        each = read_array_constant(each, arguments[is_array(arguments[0]) ? 0 : 1]);
+    return compile_array_concatenation(node, arguments, compiler);
+  }
   if (std::ranges::any_of(arguments, is_json_tree)) fit_json_constants(arguments, compiler);
   if (auto json = compile_json_concatenation(node, arguments, compiler)) return std::move(*json);
   for (auto& each : arguments) {

@@ -219,8 +219,7 @@ accumulator retractable_aggregate::present(const retractable_accumulator& state,
     const auto prefix = key_prefix();
     for (auto key = entries.first_key(prefix, {}); key; key = entries.first_key(prefix, *key + '\0')) {
       auto count = entries.find(*key).value();
-      out.inputs.insert(out.inputs.end(), static_cast<size_t>(take_integer(count)),
-                        key->substr(prefix.size()));
+      out.inputs.emplace_back(key->substr(prefix.size()), take_integer(count));
     }
     return out;
   }

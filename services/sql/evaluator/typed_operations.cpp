@@ -15,7 +15,7 @@ constexpr std::string_view fraction_cast = "::numeric";
 struct changed_meaning {
   typed_operation::meaning is;
   std::string_view cause, new_form;
-  std::string_view insertion; // before the operator, it keeps the former result
+  std::string_view insertion; // before the operator or the name, it keeps the former result
 };
 
 // A cast binds to the last factor before a slash, which makes their product numeric too.
@@ -26,7 +26,11 @@ constexpr changed_meaning changed_meanings[] = {
     {typed_operation::meaning::merges_json, "|| now merges JSON, which it joined as text", "a::jsonb || b",
      " || ''"},
     {typed_operation::meaning::compares_key_bytes, "_key now equals a time only if it has the same text",
-     "_key::text", "::timestamptz"}};
+     "_key::text", "::timestamptz"},
+    {typed_operation::meaning::takes_element, "the subscript of an array now gives its element, and not NULL",
+     "to_json(tags)->0", " _value.none."},
+    {typed_operation::meaning::names_topic, "_topic is now the record's topic", "that name as a constant",
+     " _value."}};
 
 } // namespace
 

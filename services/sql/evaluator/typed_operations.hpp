@@ -16,14 +16,17 @@ struct typed_operation {
     divides_integers,
     divides_described_integers,
     merges_json,
-    compares_key_bytes
+    compares_key_bytes,
+    takes_element,
+    names_topic
   };
   std::string text; // in the normal form
   meaning is;
 };
 using typed_operations = std::map<size_t, typed_operation>; // by position
 
-// Release 0.6 kept the fraction of described integers, joined JSON as text, and compared keys as times.
+// Release 0.6 kept the fraction of described integers, joined JSON as text, and compared keys as times. It had no
+// subscripts of arrays, and no _topic.
 struct changed_results {
   std::string cause;
   std::string remedy; // ends with the statement that keeps the former results

@@ -210,7 +210,12 @@ bool row_reader::is_absence_expected(size_t slot) const {
   for (size_t i = 0; i < found_.size(); ++i) {
     const auto& other = source_.fields[i];
     if (other.from != absent.from) continue;
-    const bool encloses = std::ranges::mismatch(other.path, absent.path).in1 == other.path.end();
+    const auto [its_step, own_step] = std::ranges::mismatch(other.path, absent.path);
+    const bool encloses = its_step == other.path.end();
+    // The reader looks at each element for only one of them.
+    if (!encloses && own_step != absent.path.end() && own_step->index == path_step::any_index
+        && its_step->index)
+      return true;
     if (found_[i] ? are_similar(other.path, absent.path) : encloses && other.is_tested_for_null) return true;
   }
   return absent.is_guess;

@@ -85,7 +85,7 @@ std::string to_text(const member_path& path) {
   std::string out;
   for (const auto& step : path)
     if (step.index)
-      out += "[" + std::to_string(*step.index) + "]";
+      out += step.index == path_step::any_index ? "[*]" : "[" + std::to_string(*step.index) + "]";
     else
       out.append(out.empty() ? "" : ".")
           .append(is_bare_name(step.name) ? step.name : in_quotes(step.name, '"'));

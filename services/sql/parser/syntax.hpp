@@ -24,6 +24,7 @@ struct refusal {
 
 // A member of an object, or an element of an array.
 struct path_step {
+  static constexpr int32_t any_index = INT32_MIN; // only for the check of names
   std::string name;
   std::optional<int32_t> index = {};
   friend bool operator==(const path_step&, const path_step&) = default;
@@ -73,7 +74,9 @@ struct syntax {
   std::optional<size_t> column_id = {}; // in a plan tree
   std::string qualifier = {};           // tells the sources of a join apart, whatever their aliases
   std::string written_qualifier = {};   // its first name, as the statement has it
-  bool is_guess = false;        // a column that the planner has added, and that its source need not have
+  bool is_guess = false; // a column that the planner has added, and that its source need not have
+  // Of an element of unnest: a column for any element of its list, under which the reader checks its members.
+  std::shared_ptr<const syntax> stands_for = {};
   std::string group_alias = {}; // of a key of GROUP BY: the alias of the select list by which it was named
 
   [[nodiscard]] bool is_operation(std::string_view wanted) const {
@@ -89,6 +92,10 @@ struct syntax {
   }
 };
 
+// Of a resolved column: where its name begins, behind an alias.
+inline size_t position_of_name(const syntax& column) {
+  return column.position + (column.written_qualifier.empty() ? 0 : column.written_qualifier.size() + 1);
+}
 inline bool has_query(const syntax& node) { return node.query != nullptr; }
 // Whether it is now() or current_date.
 bool reads_clock(const syntax& node);

@@ -160,7 +160,13 @@ std::pair<syntax, syntax> binder::add_unnest(logical_plan& rows, syntax call) {
   auto& added = wrap(rows, logical_plan::kind::unnest);
   added.results.push_back(registry_.define({.position = call.position}, "position"));
   const auto name = to_text(call);
-  added.columns.push_back(registry_.define(std::move(call), name));
+  auto list = column_behind(call.arguments.front());
+  auto& element = added.columns.emplace_back(registry_.define(std::move(call), name)).column;
+  if (list && field_of(*list).is_member()) {
+    list->path.push_back({{}, path_step::any_index});
+    list->column_id.reset();
+    element.stands_for = std::make_shared<const syntax>(std::move(*list));
+  }
   return {added.columns.front().column, added.results.front().column};
 }
 

@@ -175,6 +175,9 @@ private:
     if (unnested_ && !are_same(unnested_->first, node))
       throw refusal{node.position, "a select list has one unnest",
                     "write FROM orders o, unnest(o.a) AS a, unnest(o.b) AS b for all pairs"};
+    if (!query_.distinct_on.empty())
+      throw refusal{node.position, "a select list with DISTINCT ON has no unnest",
+                    "put one of them into a subquery in FROM"};
     if (!unnested_) unnested_ = {node, binder_.add_unnest(rows_, node).first};
     node = unnested_->second;
   }

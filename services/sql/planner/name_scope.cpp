@@ -9,6 +9,7 @@
 #include "services/sql/planner/row_scope.hpp"
 
 #include <algorithm>
+#include <ranges>
 
 namespace pessoa::sql {
 
@@ -96,6 +97,8 @@ void name_scope::add(source added, size_t position) {
   if (std::ranges::contains(sources_, added.alias, &source::alias))
     throw refusal{position, "two topics of the query go by the name " + describe(added.written_alias),
                   "give each an alias, as in FROM orders a JOIN orders b"};
+  for (size_t i = 0; i < added.columns.size(); ++i)
+    if (!added.columns[i].is_synonym) star_parts_.push_back({sources_.size(), i});
   sources_.push_back(std::move(added));
 }
 
@@ -163,6 +166,41 @@ syntax name_scope::merge_columns(const source_syntax& right, size_t first, size_
     if (right.join == join_kind::right) value = own;
     if (right.join == join_kind::full) value = {syntax::kind::call, "coalesce", {value, own}, position};
   }
+  merge_in_star(right.using_names, first);
+  return out;
+}
+
+// As in PostgreSQL, they come first. The star of a topic cannot give up a member, so there both columns stay.
+void name_scope::merge_in_star(const std::vector<std::string>& names, size_t first) {
+  if (std::ranges::any_of(sources_ | std::views::drop(first), &source::has_star)) return;
+  const auto begin =
+      std::ranges::find_if(star_parts_, [first](const auto& each) { return each.source >= first; })
+      - star_parts_.begin();
+  for (const auto& name : names | std::views::reverse) {
+    std::erase_if(star_parts_, [&](const star_part& each) {
+      return each.source >= first
+             && (each.column ? &sources_[each.source].columns[*each.column]
+                                   == find_named(sources_[each.source].columns, name)
+                             : each.merged_name == name);
+    });
+    star_parts_.insert(star_parts_.begin() + begin, {first, std::nullopt, name});
+  }
+}
+
+result_item name_scope::item_of(const star_part& part, size_t position) const {
+  if (part.column) {
+    auto out = sources_[part.source].columns[*part.column];
+    out.value.position = position;
+    if (out.value.reads_record() && registry_ != nullptr) registry_->number(out.value);
+    return out;
+  }
+  // A later join may have made it a part of its own right side.
+  auto merged = std::ranges::find_if(merged_, [&part](const auto& each) {
+    return each.first == part.merged_name && each.second.first_source == part.source;
+  });
+  if (merged == merged_.end()) merged = merged_.find(part.merged_name);
+  result_item out{part.merged_name, merged->second.value};
+  resolve(out.value);
   return out;
 }
 
@@ -249,16 +287,17 @@ result_items name_scope::expand(const syntax& star) const {
     throw refusal{star.position, "the query has no FROM, so it has no columns",
                   "write SELECT name FROM customers"};
   if (!rest.path.empty()) refuse_unqualified(star);
+  auto parts = holder == nullptr ? star_parts_ : std::vector<star_part>{};
+  for (size_t i = 0; holder != nullptr && i < holder->columns.size(); ++i)
+    if (!holder->columns[i].is_synonym) parts.push_back({static_cast<size_t>(holder - sources_.data()), i});
   result_items out;
-  for (const auto& each : sources_)
-    for (auto item : holder == nullptr || holder == &each ? each.columns : result_items{}) {
-      if (item.is_synonym) continue;
-      item.value.position = star.position;
-      if (item.value.reads_record() && registry_ != nullptr) registry_->number(item.value);
-      if (!item.is_star && !each.alias.empty() && std::ranges::contains(out, item.name, &result_item::name))
-        item.name = each.written_alias + "." + item.name;
-      out.push_back(std::move(item));
-    }
+  for (const auto& part : parts) {
+    auto item = item_of(part, star.position);
+    const auto& from = sources_[part.source];
+    if (!item.is_star && !from.alias.empty() && std::ranges::contains(out, item.name, &result_item::name))
+      item.name = from.written_alias + "." + item.name;
+    out.push_back(std::move(item));
+  }
   return out;
 }
 

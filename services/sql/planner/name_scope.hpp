@@ -65,6 +65,15 @@ private:
     syntax value; // unresolved
   };
 
+  // What * gives at one place: a column of a source, or a merged one in the place of those that it merges.
+  struct star_part {
+    size_t source;
+    std::optional<size_t> column;
+    std::string merged_name = {};
+  };
+
+  void merge_in_star(const std::vector<std::string>& names, size_t first);
+  [[nodiscard]] result_item item_of(const star_part& part, size_t position) const;
   void expect(const std::vector<source_syntax>& sources);
   void add(source added, size_t position);
   // Removes the qualifier from the node's path.
@@ -86,6 +95,7 @@ private:
   std::vector<std::string> topics_;  // each with a name of its own
   std::vector<source> sources_;
   std::multimap<std::string, merged_column> merged_;
+  std::vector<star_part> star_parts_;
 };
 
 } // namespace pessoa::sql

@@ -103,7 +103,7 @@ public:
     if (node.of == join) {
       place_in_outer_join(node, conditions);
     } else if (node.of == scan) {
-      node.conditions = take_if(conditions, [this](const syntax& each) { return !follows_clock(each); });
+      node.conditions = take_before_clock(conditions);
     } else {
       if (node.of == top && !node.results.empty()) bound_rank(node, conditions);
       const bool only_sorts = node.of == top && node.results.empty() && !node.rank_max && node.offset == 0;
@@ -130,17 +130,22 @@ private:
     return out;
   }
 
+  // A comparison with now() protects the conditions behind it.
+  condition_list take_before_clock(condition_list& from) const {
+    bool is_before = true;
+    return take_if(from, [&](const syntax& each) { return is_before = is_before && !follows_clock(each); });
+  }
+
   logical_plan filtered(logical_plan node, condition_list conditions) const {
-    const auto timed = take_if(conditions, [this](const syntax& each) { return follows_clock(each); });
-    add_filter(node, std::move(conditions));
-    for (const auto& each : timed) {
-      const auto& operands = each.arguments;
-      for (auto& test : each.is_operation("between")
-                            ? condition_list{operation_of(">=", {operands[0], operands[1]}),
-                                             operation_of("<=", {operands[0], operands[2]})}
-                            : condition_list{each})
-        wrap(node, follows_clock(test) ? logical_plan::kind::clock_filter : logical_plan::kind::filter)
-            .conditions = {test};
+    for (add_filter(node, take_before_clock(conditions)); !conditions.empty();
+         add_filter(node, take_before_clock(conditions))) {
+      auto timed = std::move(conditions.front());
+      conditions.erase(conditions.begin());
+      if (const auto& operands = timed.arguments; timed.is_operation("between"))
+        conditions.insert(conditions.begin(), {operation_of(">=", {operands[0], operands[1]}),
+                                               operation_of("<=", {operands[0], operands[2]})});
+      else
+        wrap(node, logical_plan::kind::clock_filter).conditions = {std::move(timed)};
     }
     return node;
   }

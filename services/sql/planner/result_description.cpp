@@ -1,5 +1,6 @@
 #include "services/sql/planner/result_description.hpp"
 
+#include "services/sql/evaluator/described_members.hpp"
 #include "services/sql/planner/names.hpp"
 #include "services/sql/planner/row_scope.hpp"
 #include "services/sql/values/cell_type.hpp"
@@ -9,28 +10,6 @@
 namespace pessoa::sql {
 
 namespace {
-
-types::data_type computed_type(type of) {
-  switch (of) {
-  case type::boolean:
-    return {types::data_kind::boolean};
-  case type::bigint:
-    return {types::data_kind::integer};
-  case type::numeric:
-    return {types::data_kind::decimal};
-  case type::literal:
-  case type::text:
-    return {types::data_kind::text};
-  case type::date:
-    return {types::data_kind::date};
-  case type::timestamp:
-    return {.kind = types::data_kind::timestamp, .has_zone = true};
-  case type::interval:
-    return {types::data_kind::interval};
-  default:
-    return {};
-  }
-}
 
 bool is_exact_number(types::data_kind kind) {
   return kind == types::data_kind::integer || kind == types::data_kind::decimal;

@@ -87,6 +87,11 @@ private:
         node.join != join_kind::full && !out.parts.empty() && should_have_one_match(node, right);
     if (!keeps_key && out.usual_count == out.parts.size()) out.usual_count += right.usual_count;
     out.parts.append_range(right.parts);
+    if (node.join != join_kind::full) return out;
+    // The key of a side that is missing is spelt like that of a group of NULLs.
+    auto& marks = wrap(node.inputs.back(), logical_plan::kind::map).columns;
+    out.parts.push_back(
+        {"right", marks.emplace_back(registry_.define({syntax::kind::boolean, "true"}, "right")).column});
     return out;
   }
 

@@ -90,23 +90,6 @@ bool is_null_test(const syntax& node) {
              && std::ranges::count(node.arguments, syntax::kind::null, &syntax::of) > 0);
 }
 
-// The column customer.name for customer->>'name'. None unless the node takes constant steps from a column.
-std::optional<syntax> column_behind_arrows(const syntax& node) {
-  if ((!node.is_operation("->") && !node.is_operation("->>")) || node.arguments.size() != 2)
-    return std::nullopt;
-  const auto &holder = node.arguments[0], &key = node.arguments[1];
-  auto out = holder.of == syntax::kind::column ? holder
-             : holder.is_operation("->")       ? column_behind_arrows(holder)
-                                               : std::nullopt;
-  constexpr size_t index_digits_max = 9;
-  const bool is_index = key.of == syntax::kind::number && key.name.size() <= index_digits_max
-                        && key.name.find_first_not_of("0123456789") == std::string::npos;
-  if (!out || (key.of != syntax::kind::string && !is_index)) return std::nullopt;
-  out->path.push_back(is_index ? path_step{{}, std::stoi(key.name)} : path_step{key.name});
-  out->is_guess = out->is_guess || is_index; // an array may be shorter
-  return out;
-}
-
 // An arrow reads its own value, so only the findings that the reader checks carry over, and none that change a cell.
 void add_comparisons(member_use& to, const member_use& from) {
   to.is_ordered = to.is_ordered || from.is_ordered;
@@ -134,6 +117,26 @@ field field_of(const syntax& node) {
   else if (found->second != origin::value)
     throw refusal{node.position, found->first + " has no members",
                   "write _value." + found->first + " for a member of that name"};
+  return out;
+}
+
+std::optional<syntax> column_behind(const syntax& node) {
+  if (node.of == syntax::kind::column) return node;
+  if (node.stands_for) return *node.stands_for;
+  return node.is_operation("->") ? column_behind_arrows(node) : std::nullopt;
+}
+
+std::optional<syntax> column_behind_arrows(const syntax& node) {
+  if ((!node.is_operation("->") && !node.is_operation("->>")) || node.arguments.size() != 2)
+    return std::nullopt;
+  const auto& key = node.arguments[1];
+  auto out = column_behind(node.arguments[0]);
+  constexpr size_t index_digits_max = 9;
+  const bool is_index = key.of == syntax::kind::number && key.name.size() <= index_digits_max
+                        && key.name.find_first_not_of("0123456789") == std::string::npos;
+  if (!out || (key.of != syntax::kind::string && !is_index)) return std::nullopt;
+  out->path.push_back(is_index ? path_step{{}, std::stoi(key.name)} : path_step{key.name});
+  out->is_guess = out->is_guess || is_index; // an array may be shorter
   return out;
 }
 
@@ -293,6 +296,8 @@ expression row_scope::column(const syntax& node) const {
   const auto& source = sources_[node.source];
   const auto& read = source.fields[slot_of(node)];
   const auto [index, slot] = place_of(node);
+  if (read.from == field::origin::topic)
+    compiler_.operations()[position_of_name(node)] = {to_text(node), typed_operation::meaning::names_topic};
   return make_column(type_of(read.from), index, slot, to_text(node), {uses_[node.source][slot_of(node)]},
                      shared_type_of(source, read));
 }

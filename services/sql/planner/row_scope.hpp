@@ -53,6 +53,11 @@ field field_of(const syntax& node);
 // Whether a column of that name is a part of the record, such as _key, and no member of its value.
 bool is_record_part(const std::string& name);
 
+// The column customer.name for customer->>'name'. None unless the node takes constant steps from a column.
+std::optional<syntax> column_behind_arrows(const syntax& node);
+// The column whose value the node has, if it has that of one.
+std::optional<syntax> column_behind(const syntax& node);
+
 // The operands of a chain of AND.
 std::vector<syntax> conjuncts_of(const std::optional<syntax>& condition);
 

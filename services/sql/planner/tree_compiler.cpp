@@ -1,6 +1,5 @@
 #include "services/sql/planner/tree_compiler.hpp"
 
-#include "services/sql/evaluator/array_cells.hpp"
 #include "services/sql/evaluator/described_members.hpp"
 #include "services/sql/evaluator/json_values.hpp"
 #include "services/sql/evaluator/operators.hpp"
@@ -66,6 +65,19 @@ void read_fields_as_numbers(expressions& alternatives) {
   for (auto& each : alternatives)
     if (each.of == type::member && !each.described)
       each.described = std::make_shared<const types::data_type>(types::data_type{types::data_kind::decimal});
+}
+
+// Arrays of different types become JSON, and keep their subscripts. Null unless the alternatives are such arrays.
+std::shared_ptr<const types::data_type> unify_arrays(expressions& alternatives,
+                                                     const expression_compiler& compiler) {
+  const auto array = std::ranges::find_if(alternatives, is_array);
+  if (array == alternatives.end() || common_description(alternatives, false)) return nullptr;
+  expressions elements;
+  for (const auto& each : alternatives)
+    if (each.of == type::member) elements.push_back({.of = type::member, .described = element_type_of(each)});
+  for (auto& each : alternatives)
+    if (each.of == type::member) each = to_json(std::move(each), compiler);
+  return array_type_of(common_description(elements, false).get());
 }
 
 class tree_compiler {
@@ -166,11 +178,13 @@ private:
   unnest_plan compile_unnest(const logical_plan& node) {
     const auto &element = node.columns.front(), &position = node.results.front();
     auto list = compiler_.compile(element.value.arguments.front());
-    const bool is_array = list.described && array_element_type(*list.described);
+    const bool has_array = is_array(list);
+    for (const auto& each : list.members)
+      each->is_read_as_json = true;
     const auto kind = list.described ? list.described->kind : types::data_kind::json;
-    const bool flattens = element.value.name == "unnest" || is_array,
+    const bool flattens = element.value.name == "unnest" || has_array,
                gives_text = element.value.name.ends_with("_text");
-    if (is_typed(list.of) || (!is_array && kind != types::data_kind::list && kind != types::data_kind::json))
+    if (is_typed(list.of) || (!has_array && kind != types::data_kind::list && kind != types::data_kind::json))
       throw refusal{list.position,
                     element.value.name + " takes a list, and this is "
                         + (list.described ? types::to_string(*list.described) : name_of(list.of)),
@@ -193,7 +207,13 @@ private:
       for (const auto& each : column.value.arguments)
         alternatives.push_back(scope_.compile_any(each));
       read_fields_as_numbers(alternatives);
-      scope_.define(column, choice_among(alternatives, compiler_));
+      const auto array_type = unify_arrays(alternatives, compiler_);
+      for (const auto& each : column.is_dependent ? std::span{alternatives} : std::span<expression>{})
+        for (const auto& member : each.members)
+          member->union_column = column.id();
+      auto choice = choice_among(alternatives, compiler_);
+      if (array_type) choice.described = array_type;
+      scope_.define(column, choice);
       for (size_t i = 0; i < alternatives.size(); ++i)
         out.branches[i].push_back({column.id(), std::move(alternatives[i])});
     }

@@ -1,6 +1,5 @@
 #include "services/sql/planner/tree_expressions.hpp"
 
-#include "services/sql/evaluator/array_cells.hpp"
 #include "services/sql/evaluator/described_members.hpp"
 #include "services/sql/evaluator/json_paths.hpp"
 #include "services/sql/evaluator/json_values.hpp"
@@ -46,6 +45,13 @@ void tree_expressions::define(const column_definition& column, const expression&
   auto reader = make_column(value.of, 0, column.id(), value.label.empty() ? column.column.name : value.label,
                             value.members, value.described);
   reader.integer_bits = value.integer_bits;
+  if (value.wall_clock)
+    reader.wall_clock = make_strict(type::timestamp, {reader}, [zone = compiler().zone()](auto& given) {
+                          const auto micros = std::get<time_value>(given[0]).micros;
+                          return micros < types::time_micros_min || micros > types::time_micros_max
+                                     ? given[0]
+                                     : time_value{micros + zone.offset_at(micros)};
+                        }).evaluate;
   define_as(column, std::move(reader));
 }
 
@@ -82,26 +88,42 @@ std::optional<expression> tree_expressions::resolve(const syntax& node) const {
                   "put it into the select list of a subquery, and use that subquery's column"};
   if (is_view_ && reads_clock(node)) return compile_clock(node);
   if (node.is_operation(planned_operation::element)) return compile_element(node);
-  if (node.is_operation("->") && reads_computed(node))
+  if (node.of == syntax::kind::call && node.name == "array") return compile_array(node);
+  if (node.is_operation("->") && reads_computed(node) && !column_behind_arrows(node))
     return compile_part(node, compiler().compile(node.arguments.front()),
                         compiler().compile(node.arguments.back()));
   return node.of == syntax::kind::operation ? compile_planned(node) : std::nullopt;
 }
 
-// The arrays of PostgreSQL and of array_agg count from 1, and those of JSON from 0.
+// Arrays count from 1, and those of JSON from 0.
 expression tree_expressions::compile_element(const syntax& node) const {
-  expressions arguments;
-  for (const auto& each : node.arguments)
-    arguments.push_back(compiler().compile(each));
+  auto arguments = compile_arguments(node);
   auto out = arguments.front();
-  if (out.described && array_element_type(*out.described))
-    return compile_subscripts(node, std::move(arguments), compiler());
+  if (is_array(out)) return compile_subscripts(node, std::move(arguments), compiler());
   const syntax arrow{syntax::kind::operation, "->", {node.arguments.front()}, node.position};
-  for (const auto& subscript : arguments | std::views::drop(1)) {
-    const auto index = std::get<int64_t>(subscript.evaluate({}))
-                       - (out.described && out.described->name == array_agg_type_name ? 1 : 0);
-    out = compile_part(arrow, out, make_constant(type::bigint, index < 0 ? value{} : index));
-  }
+  for (const auto& subscript : arguments | std::views::drop(1))
+    out = compile_part(arrow, out, subscript);
+  return out;
+}
+
+// Only here can it be a column or be unnested, which needs the type of its elements.
+expression tree_expressions::compile_array(const syntax& node) const {
+  auto arguments = compile_arguments(node);
+  auto typed = arguments;
+  const auto choice = std::ranges::any_of(arguments, is_array) || arguments.empty()
+                          ? expression{}
+                          : choice_among(typed, compiler());
+  auto element = element_description(choice);
+  if (!arguments.empty() && is_array(arguments.front())) element = element_type_of(arguments.front());
+  auto out = compile_json_function(node, std::move(arguments), compiler());
+  out.described = array_type_of(element.get());
+  return out;
+}
+
+expressions tree_expressions::compile_arguments(const syntax& node) const {
+  expressions out;
+  for (const auto& each : node.arguments)
+    out.push_back(compile_any(each));
   return out;
 }
 
@@ -119,9 +141,7 @@ std::optional<expression> tree_expressions::compile_planned(const syntax& node) 
   if (node.name != planned_operation::only_value && node.name != planned_operation::identical
       && node.name != planned_operation::object)
     return std::nullopt;
-  expressions arguments;
-  for (const auto& each : node.arguments)
-    arguments.push_back(compile_any(each));
+  const auto arguments = compile_arguments(node);
   if (node.name == planned_operation::only_value) {
     auto out = arguments.front();
     out.evaluate = [arguments](const row& in) {

@@ -34,6 +34,8 @@ private:
   [[nodiscard]] std::optional<expression> resolve(const syntax& node) const;
   [[nodiscard]] std::optional<expression> compile_planned(const syntax& node) const;
   [[nodiscard]] expression compile_clock(const syntax& node) const;
+  [[nodiscard]] expressions compile_arguments(const syntax& node) const;
+  [[nodiscard]] expression compile_array(const syntax& node) const;
   [[nodiscard]] expression compile_element(const syntax& node) const;
   [[nodiscard]] expression compile_part(const syntax& arrow, const expression& holder,
                                         const expression& key) const;

@@ -84,7 +84,7 @@ void add_divisions(const plan& from, type_record& out) {
   const auto definitions = without_fraction_casts((from.grouping ? from.grouping->definition : "")
                                                   + (from.stream_join ? from.stream_join->definition : ""));
   for (const auto& [position, each] : from.operations) {
-    if (each.is == merges_json || each.is == compares_key_bytes) continue;
+    if (each.is > divides_described_integers) continue;
     const auto text = without_fraction_casts(each.text), name = "the division " + text;
     if (each.is != divides_integers)
       out.columns[name].form += each.is == keeps_fraction ? "" : "described integers";
