@@ -10,6 +10,8 @@ namespace pessoa::node {
 namespace {
 
 constexpr duration connect_deadline = std::chrono::seconds{2};
+// Nothing is sent while the login waits, so no reset would tell that the other machine has lost its power meanwhile.
+constexpr duration login_deadline = std::chrono::seconds{5};
 
 capnp::ReaderOptions reader_options() {
   capnp::ReaderOptions options;
@@ -46,7 +48,10 @@ other_node::other_node(io_loop& loop, cluster_id cluster, std::string address,
     opened = connect_securely(loop, security, *where, connect_deadline);
   else
     opened = KJ_EXCEPTION(FAILED, "it has no address for clients");
-  session_ = opened.then([this](kj::Own<kj::AsyncIoStream> stream) { return log_in(kj::mv(stream)); }).fork();
+  auto log_in_promptly = [this, &loop](kj::Own<kj::AsyncIoStream> stream) {
+    return loop.timer().timeoutAfter(login_deadline.count() * kj::NANOSECONDS, log_in(kj::mv(stream)));
+  };
+  session_ = opened.then(kj::mv(log_in_promptly)).fork();
   end_ = session_.addBranch()
              .then([this](wire::Session::Client) { return connection_->network.onDisconnect(); })
              .then([this] { broken_ = true; }, [this](kj::Exception&&) { broken_ = true; })
