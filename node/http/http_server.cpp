@@ -84,11 +84,13 @@ private:
     if (auto* refusal = std::get_if<http_reply>(&parsed)) return to_text(*refusal, false);
     auto& request = std::get<http_request>(parsed);
     if (handlers_.other_page && request.path.starts_with("/v1/")
-        && (request.method == "GET" || request.method == "HEAD"))
+        && (request.method == "GET" || request.method == "HEAD")) {
+      const bool head_only = request.method == "HEAD";
+      if (options_.security && !origin_.encrypted)
+        return to_text({403, "this page is served only over https\n"}, head_only);
       return handlers_.other_page(request).then(
-          [head_only = request.method == "HEAD"](const http_reply& reply) {
-            return to_text(reply, head_only);
-          });
+          [head_only](const http_reply& reply) { return to_text(reply, head_only); });
+    }
     if (request.path != "/metrics" || !handlers_.admit_to_metrics) return answer_admitted(std::move(request));
     return handlers_.admit_to_metrics(request, origin_)
         .then([this, request](const std::optional<http_reply>& refusal) -> kj::Promise<std::string> {

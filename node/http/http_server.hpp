@@ -24,7 +24,7 @@ struct http_handlers {
   // The refusal of a request for /metrics, or none; may be empty.
   std::function<kj::Promise<std::optional<http_reply>>(const http_request&, const acceptor::connection&)>
       admit_to_metrics;
-  // Answers GET and HEAD for paths below /v1/; may be empty.
+  // Answers GET and HEAD for paths below /v1/; may be empty. A server with `security` asks it only over TLS.
   std::function<kj::Promise<http_reply>(const http_request&)> other_page;
 };
 

@@ -239,6 +239,8 @@ public:
         "its catalog is not served, because the listener is not on loopback; set serve_token to serve it"};
   }
 
+  [[nodiscard]] bool takes_token() const override { return token_.has_value(); }
+
   program::page_reply serve(const program::page_request& request,
                             const std::vector<connect::serving_sink*>& all) override {
     std::vector<served_tables*> lakes;

@@ -192,8 +192,8 @@ void add_lake_verbs(program::command root, program::invocation& inv, const conne
         if (o->common.name.empty()) o->common.name = config->connectors.front()->name;
         for (const auto& warning : config->warnings)
           term.warn(warning);
-        o->common.introduce = [&](const client::cluster& cluster, const std::string& address) {
-          print_reader_lines(term, *config, cluster, address);
+        o->common.introduce = [&](const client::cluster& cluster, const std::string& url) {
+          print_reader_lines(term, *config, cluster, url);
         };
         return action(term, o->common, *config);
       };
@@ -205,8 +205,7 @@ void add_lake_verbs(program::command root, program::invocation& inv, const conne
       add_verb("run", "Keep each topic as an Iceberg table, until Ctrl-C", connect::run_connectors);
   run.add_flag("-e,--exit-at-end", o->common.ends,
                "End when the tables have caught up; fail when one is blocked");
-  run.add_parsed("--http-listen", o->common.http_address, parse_host_port,
-                 "HOST:PORT for a read-only REST catalog, and for Prometheus");
+  connect::add_http_listener(run, o->common, "HOST:PORT for a read-only REST catalog, and for Prometheus");
   program::add_output(
       add_verb("verify", "Compare the tables with the records that their topics still have", verify_tables),
       o->common.as_json);

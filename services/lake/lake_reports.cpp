@@ -29,7 +29,7 @@ std::string python_literal(const json& value) {
   return json_io::print(value, {.replaces_invalid_utf8 = true});
 }
 
-std::string lines_for(const lake& place, const std::string& name, const std::string& http_address) {
+std::string lines_for(const lake& place, const std::string& name, const std::string& http_url) {
   const auto full_name = place.space() + '.' + name;
   if (place.has_catalog()) return "  " + full_name + " in the catalog\n";
   auto location = place.location_of(name);
@@ -41,10 +41,10 @@ std::string lines_for(const lake& place, const std::string& name, const std::str
              properties.empty() ? "" : ", " + python_literal(properties), ").scan().to_pandas()\n",
              "  Spark:   spark.read.format(\"iceberg\").load(",
              python_literal(location.starts_with("s3:") ? "s3a" + location.substr(2) : location), ")\n");
-  if (http_address.empty()) return out;
+  if (http_url.empty()) return out;
   return joined(out, "  pandas:  pandas.read_iceberg(", python_literal(full_name),
-                ", catalog_properties={\"uri\": \"http://", http_address, "\"})\n", "  Trino:   ", full_name,
-                ", with iceberg.catalog.type=rest and iceberg.rest-catalog.uri=http://", http_address, '\n');
+                ", catalog_properties={\"uri\": \"", http_url, "\"})\n", "  Trino:   ", full_name,
+                ", with iceberg.catalog.type=rest and iceberg.rest-catalog.uri=", http_url, '\n');
 }
 
 json tally_as_json(const row_tally& of) { return {{"count", of.count}, {"examples", of.examples}}; }
@@ -119,13 +119,13 @@ result<bool> verify_table(program::console& term, const client::cluster& cluster
 } // namespace
 
 void print_reader_lines(program::console& term, const connect::config_file& config,
-                        const client::cluster& cluster, const std::string& http_address) {
+                        const client::cluster& cluster, const std::string& http_url) {
   for (const auto& each : config.connectors) {
     const auto topics = connect::expand_patterns(each->topics, cluster);
     const auto destination = each->make_sink();
     for (const auto& topic : topics ? *topics : each->topics)
       if (!connect::is_topic_pattern(topic) && cluster.topic(topic))
-        term.write(topic + ":\n" + lines_for(lake_of(*destination), table_name_of(topic), http_address));
+        term.write(topic + ":\n" + lines_for(lake_of(*destination), table_name_of(topic), http_url));
   }
   term.flush();
 }

@@ -7,9 +7,9 @@
 
 namespace pessoa::lake {
 
-// The lines with which each reader opens the tables of these sinks. `http_address` may be empty.
+// The lines with which each reader opens the tables of these sinks. `http_url` may be empty.
 void print_reader_lines(program::console& term, const connect::config_file& config,
-                        const client::cluster& cluster, const std::string& http_address);
+                        const client::cluster& cluster, const std::string& http_url);
 
 // pessoa lake verify. Returns the exit status.
 int verify_tables(program::console& term, const connect::command_options& o,

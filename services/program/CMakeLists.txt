@@ -27,6 +27,7 @@ pessoa_library(pessoa_program PRECOMPILED pessoa_cli_headers
     state_topics.cpp
     status.cpp
     repeated_rows.cpp
+    served_tls.cpp
   LINK pessoa_program_words pessoa_client
   PRIVATE_LINK CLI11::CLI11)
 target_compile_definitions(pessoa_program PUBLIC PESSOA_VERSION="${PROJECT_VERSION}")

@@ -14,7 +14,8 @@ node::http_reply make_page(const metrics_page::page_maker& make, const node::htt
 
 } // namespace
 
-result<std::unique_ptr<metrics_page>> metrics_page::start(const host_port& address, page_maker other_page) {
+result<std::unique_ptr<metrics_page>> metrics_page::start(const host_port& address, page_maker other_page,
+                                                          std::shared_ptr<transport_security> tls) {
   auto page = std::make_unique<metrics_page>();
   node::http_handlers handlers;
   handlers.metrics = [&shown = *page] {
@@ -26,6 +27,7 @@ result<std::unique_ptr<metrics_page>> metrics_page::start(const host_port& addre
     return shown.not_ready_.empty() ? std::vector<std::string>{} : std::vector{shown.not_ready_};
   };
   node::http_server_options options{address.host, address.port};
+  options.security = std::move(tls);
   if (other_page) {
     page->page_loop_ = page->network_->make_loop("pessoa-pages");
     options.head_deadline = std::chrono::seconds{25}; // it covers the making of the page

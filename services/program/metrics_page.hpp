@@ -12,8 +12,9 @@ class metrics_page {
 public:
   // For paths below /v1/. It runs on a thread of its own, one request at a time, and may block.
   using page_maker = std::function<node::http_reply(const node::http_request&)>;
-  // Errors: those of listening.
-  static result<std::unique_ptr<metrics_page>> start(const host_port& address, page_maker other_page = {});
+  // With `tls`, the other pages need it; probes and metrics still answer without. Errors: those of listening.
+  static result<std::unique_ptr<metrics_page>> start(const host_port& address, page_maker other_page = {},
+                                                     std::shared_ptr<transport_security> tls = nullptr);
 
   [[nodiscard]] const std::string& address() const { return server_->address(); }
   // `not_ready`: the reason; empty if the worker is ready. From any thread.

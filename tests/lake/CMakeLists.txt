@@ -10,7 +10,7 @@ pessoa_test(lake
 target_sources(test_lake PRIVATE ${planted_table} ${planted_catalog})
 
 # The program on real nodes, judged by pyiceberg and DuckDB. Spark, MinIO and a real catalog are in scripts/interop.
-set(paths tests/system tests/chaos tests/connect)
+set(paths tests/system tests/chaos tests/connect tests/security)
 list(TRANSFORM paths PREPEND ${CMAKE_SOURCE_DIR}/)
 list(JOIN paths : paths)
 foreach(part catalog faults records tables)

@@ -7,15 +7,18 @@ import urllib.error
 import urllib.parse
 import urllib.request
 from pathlib import Path
+from unittest import mock
 
 import pandas
 from pyiceberg.catalog.rest import RestCatalog
+from pyiceberg.exceptions import UnauthorizedError
 
 from connect_servers import DIRECT, Bucket, Minio, Seaweed
 from lake_readers import by_duckdb, by_pyiceberg, connect_duckdb, open_table, query_duckdb
 from lake_servers import CatalogStandIn
 from lake_world import LakeWorld, without_own
 from s3_stand_in import S3StandIn, refusal
+from secured_world import SecuredWorld
 
 os.environ.update(no_proxy="*", AWS_EC2_METADATA_DISABLED="true")
 
@@ -53,6 +56,40 @@ class ServedCatalog(LakeWorld):
         url, _ = self.serve("-c", "serve_token=env:TOKEN")
         self.assertEqual([get(url + "/v1/config", **headers)[0] for headers in ({}, {"Authorization": "Bearer open"})], [401, 401])
         self.assertEqual(len(by_pyiceberg(RestCatalog("served", uri=url, token="open sesame").load_table("lake.shop_orders"))), 2)
+
+
+class CatalogBeyondLoopback(LakeWorld, SecuredWorld):
+    FLAGS = "t", "--http-listen", "0.0.0.0:0", "-c", "serve_token=env:TOKEN"
+
+    def setUp(self):
+        super().setUp()
+        self.env["TOKEN"] = "open sesame"
+        self.produce("t", [{"n": 1}])
+
+    def serve(self, *flags):
+        worker = self.lake_worker(*self.FLAGS, *flags)
+        self.until(lambda: "has caught up" in worker.log(), "the table is there")
+        return re.search(r'"uri": "([^"]+)', worker.log())[1].replace("0.0.0.0", "127.0.0.1"), worker
+
+    def test_a_token_without_tls_is_refused_unless_the_risk_is_accepted(self):
+        self.fails(2, r"serve_token would cross the network without TLS\s+try: give --tls-cert.* --insecure",
+                   *self.arguments("run", *self.FLAGS), "-e")
+        self.env["PESSOA_INSECURE"] = "true"
+        url, worker = self.serve()
+        self.assertIn("without TLS", worker.log())
+        self.assertEqual(RestCatalog("served", uri=url, token="open sesame").list_tables("lake"), [("lake", "t")])
+
+    def test_with_a_certificate_only_probes_and_metrics_answer_in_plain_text(self):
+        authority, _ = self.certificate("ca", "/CN=authority")
+        certificate, key = self.certificate("catalog", "/CN=catalog", "subjectAltName=IP:127.0.0.1", issuer="ca")
+        self.fails(2, "--http-listen", *self.arguments("run", "t", "--tls-cert", certificate, "--tls-key", key), "-e")
+        url, _ = self.serve("--tls-cert", certificate, "--tls-key", key)
+        with mock.patch.dict(os.environ, REQUESTS_CA_BUNDLE=authority):
+            self.assertEqual(len(by_pyiceberg(RestCatalog("served", uri=url, token="open sesame").load_table("lake.t"))), 1)
+            self.assertRaises(UnauthorizedError, RestCatalog, "served", uri=url)
+        plain = url.replace("https://", "http://")
+        self.assertEqual([get(plain + path, Authorization="Bearer open sesame")[0] for path in ("/v1/config", "/livez", "/metrics")],
+                         [403, 200, 200])
 
 
 class OtherCatalog(LakeWorld):

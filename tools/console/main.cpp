@@ -1,9 +1,9 @@
 // The program behind `pessoa console` and `pessoa registry`. docs/console.md, docs/reference/registry.md
 #include "schema/base/units.hpp"
 #include "schema/exposure.hpp"
-#include "schema/tls/tls_endpoint.hpp"
 #include "schema/topic_config.hpp"
 #include "services/program/interrupt.hpp"
+#include "services/program/served_tls.hpp"
 #include "services/schemas/schema_options.hpp"
 #include "tools/console/api/dev_commands.hpp"
 #include "tools/console/api/router.hpp"
@@ -52,8 +52,7 @@ struct console_options {
   host_port listen;
   console_settings settings;
   schemas::registry_options other_registry;
-  std::string certificate_file, key_file;
-  bool insecure = false;
+  program::served_tls tls;
 };
 
 // SQL is parsed and evaluated by recursion. Without this a thread's stack follows `ulimit -s`, and has 2 MiB if that is unlimited.
@@ -65,26 +64,13 @@ void give_threads_full_stacks() {
   ::pthread_attr_destroy(&attributes);
 }
 
-result<std::shared_ptr<transport_security>> make_tls(const console_options& o) {
-  if (o.certificate_file.empty() != o.key_file.empty())
-    return error{ec::invalid_argument, "--tls-cert and --tls-key go together: give both"};
-  if (o.certificate_file.empty()) return std::shared_ptr<transport_security>{};
-  tls::endpoint_settings settings{.accepts = true};
-  // An accepting endpoint needs a secret. This one is known to nobody.
-  PESSOA_TRY(settings.secret, cluster_secret::parse(cluster_secret::generate(), "a new secret"));
-  PESSOA_TRY(settings.certificate, tls::read_pem_file(o.certificate_file));
-  PESSOA_TRY(settings.key, tls::read_pem_file(o.key_file));
-  PESSOA_TRY(std::shared_ptr<transport_security> endpoint, tls::endpoint::make(std::move(settings)));
-  return endpoint;
-}
-
 // Empty if the service may be offered to other machines.
 std::string why_unsafe(const console_options& o, const session_store& sessions) {
   if (!sessions.needs_login())
     return "the cluster is open, so everyone who reaches the " + std::string{o.served.name}
            + " could change it";
   const auto& published = o.settings.names.published;
-  const bool encrypted = published ? published->https : !o.certificate_file.empty();
+  const bool encrypted = published ? published->https : !o.tls.certificate_file.empty();
   return encrypted ? "" : "passwords would cross the network without TLS";
 }
 
@@ -97,13 +83,6 @@ exposure exposure_of(const console_options& o, const session_store& sessions) {
   if (published) out.hosts.push_back(published->host);
   out.hosts.insert(out.hosts.end(), allowed_hosts.begin(), allowed_hosts.end());
   return out;
-}
-
-result<bool> is_insecure(const program::console& term, const console_options& o) {
-  const auto text = term.variable("PESSOA_INSECURE");
-  if (o.insecure || text.empty()) return o.insecure;
-  if (auto on = parse_switch(text)) return on;
-  return error{ec::invalid_argument, "PESSOA_INSECURE " + pessoa::quoted(text) + ": give true or false"};
 }
 
 request_handlers make_handlers(program::console& term, const console_options& o, session_store& sessions,
@@ -138,8 +117,8 @@ bool reaches_cluster(program::console& term, session_store& sessions, io_loop& l
 result<int> serve(program::console& term, const console_options& o) {
   PESSOA_TRY(const auto to, program::resolve(o.connection, term));
   PESSOA_TRY(const auto sessions, session_store::make(to, o.served.kind));
-  PESSOA_TRY(const auto tls, make_tls(o));
-  PESSOA_TRY(const auto insecure, is_insecure(term, o));
+  PESSOA_TRY(const auto tls, program::make_tls(o.tls));
+  PESSOA_TRY(const auto insecure, program::is_insecure(term, o.tls));
   const auto served = exposure_of(o, *sessions);
   PESSOA_TRY(const auto risk, check_exposure(served, insecure));
   if (!risk.empty()) term.warn(risk);
@@ -187,10 +166,7 @@ void add_options(program::command app, program::invocation& inv, const service_d
   app.add_each_taken(
       "--allowed-hosts", [o](const std::string& list) { return allow_hosts(o->settings.names, list); },
       "NAME[,NAME...]: further host names that callers may use, with any port");
-  app.add_text("--tls-cert", o->certificate_file, "Serve https with this certificate chain, in PEM");
-  app.add_text("--tls-key", o->key_file, "Its private key");
-  app.add_flag("--insecure", o->insecure,
-               "Serve beyond loopback without login or without TLS (PESSOA_INSECURE)");
+  program::add_served_tls(app, o->tls, "Serve beyond loopback without login or without TLS");
   if (served.kind == service::console) schemas::add_registry_options(app, o->other_registry);
   program::add_connection(app, o->connection);
   app.footer("On a secured cluster everyone logs in as one of its users. The secret or the client settings "

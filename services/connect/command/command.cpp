@@ -40,7 +40,7 @@ void add_verbs(program::command root, program::invocation& inv, const registry& 
       "run", "Run connectors until Ctrl-C; processes with the same file share the work", run_connectors);
   run.add_flag("-e,--exit-at-end", o->ends,
                "End when the sources, and then the sinks, have caught up; fail when one is blocked");
-  run.add_parsed("--http-listen", o->http_address, parse_host_port, "HOST:PORT for Prometheus");
+  add_http_listener(run, *o, "HOST:PORT for Prometheus");
 
   add_with_file("check", "Test settings, connections and rights, and change nothing", check_connectors);
 

@@ -1,6 +1,7 @@
 // pessoa connect run FILE [-e]: two threads for each connector, one for its worker's steps and one for its calls.
 #include "client/cluster_state.hpp"
 #include "client/scan.hpp"
+#include "schema/exposure.hpp"
 #include "services/connect/command/call_thread.hpp"
 #include "services/connect/command/description.hpp"
 #include "services/connect/command/prometheus.hpp"
@@ -131,9 +132,25 @@ private:
   std::optional<error> failure_;
 };
 
+// Readers would send their token in plain text.
+pessoa::result<void> check_token_exposure(program::console& term, const command_options& o,
+                                          const std::string& sink) {
+  if (!o.http_tls.certificate_file.empty()) return {};
+  PESSOA_TRY(const auto insecure, program::is_insecure(term, o.http_tls));
+  PESSOA_TRY(const auto risk, check_exposure({"catalog of sink " + sink,
+                                              {o.http_address->host},
+                                              "its serve_token would cross the network without TLS",
+                                              "give --tls-cert and --tls-key"},
+                                             insecure));
+  if (!risk.empty()) term.warn(risk);
+  return {};
+}
+
 // Empty if no sink has pages.
-program::metrics_page::page_maker pages_of_sinks(program::console& term, const config_file& config,
-                                                 const client::cluster& cluster, const host_port& address) {
+pessoa::result<program::metrics_page::page_maker> pages_of_sinks(program::console& term,
+                                                                 const command_options& o,
+                                                                 const config_file& config,
+                                                                 const client::cluster& cluster) {
   std::vector<std::shared_ptr<sink>> sinks;
   std::vector<serving_sink*> servers;
   for (const auto& each : config.connectors) {
@@ -141,32 +158,50 @@ program::metrics_page::page_maker pages_of_sinks(program::console& term, const c
     auto* server =
         dynamic_cast<serving_sink*>(sinks.emplace_back(with_descriptions(*each, &cluster).make_sink()).get());
     if (server == nullptr) continue;
-    for (const auto& warning : server->listen_on(address))
+    if (server->takes_token()) PESSOA_CHECK(check_token_exposure(term, o, each->name));
+    for (const auto& warning : server->listen_on(*o.http_address))
       term.warn(each->name + ": " + warning);
     servers.push_back(server);
   }
-  if (servers.empty()) return {};
-  return [sinks, servers](const program::page_request& request) {
+  if (servers.empty()) return program::metrics_page::page_maker{};
+  return program::metrics_page::page_maker{[sinks, servers](const program::page_request& request) {
     return servers.front()->serve(request, servers);
-  };
+  }};
+}
+
+// Null without --http-listen.
+pessoa::result<std::unique_ptr<program::metrics_page>> start_listener(program::console& term,
+                                                                      const command_options& o,
+                                                                      const config_file& config,
+                                                                      const client::cluster& cluster) {
+  PESSOA_TRY(auto tls, program::make_tls(o.http_tls));
+  if (!o.http_address && tls)
+    return pessoa::error{ec::invalid_argument,
+                         "--tls-cert is for the listener of --http-listen: give that too"};
+  if (!o.http_address) return std::unique_ptr<program::metrics_page>{};
+  PESSOA_TRY(auto pages, pages_of_sinks(term, o, config, cluster));
+  return program::metrics_page::start(*o.http_address, std::move(pages), std::move(tls));
 }
 
 } // namespace
+
+void add_http_listener(const program::command& to, command_options& into, const std::string& about) {
+  to.add_parsed("--http-listen", into.http_address, parse_host_port, about);
+  program::add_served_tls(to, into.http_tls, "Take a sink's serve_token beyond loopback without TLS");
+}
 
 int run_connectors(program::console& term, const command_options& o, const config_file& config) {
   raise_descriptor_limit();
   const auto cluster = connect_as_configured(config, o.connection, term);
   if (!cluster) return program::fail(term, cluster.error());
-  std::unique_ptr<program::metrics_page> page;
-  if (o.http_address) {
-    auto started = program::metrics_page::start(*o.http_address,
-                                                pages_of_sinks(term, config, *cluster, *o.http_address));
-    if (!started) return term.fail(started.error());
-    page = std::move(*started);
-    term.say("metrics at http://" + page->address() + "/metrics");
-  }
+  const auto started = start_listener(term, o, config, *cluster);
+  if (!started) return term.fail(started.error());
+  const auto& page = *started;
+  const auto* scheme = o.http_tls.certificate_file.empty() ? "http://" : "https://";
+  const auto url = page ? scheme + page->address() : "";
+  if (page) term.say("metrics at " + url + "/metrics");
   program::announce(term, *cluster);
-  if (o.introduce) o.introduce(*cluster, page ? page->address() : "");
+  if (o.introduce) o.introduce(*cluster, url);
   worker_threads workers{term, *cluster, page.get(), o.ends};
   const program::interrupts signals;
   const program::end_watch watch{signals, -1, [&workers] { workers.stop(); }};

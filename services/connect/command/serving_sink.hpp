@@ -15,6 +15,8 @@ public:
   virtual ~serving_sink() = default;
   // Returns warnings.
   virtual notes listen_on(const host_port& address) = 0;
+  // Whether its readers send it a secret.
+  [[nodiscard]] virtual bool takes_token() const = 0;
   // Answers for all serving sinks of the worker. It may block, and gets one request at a time.
   virtual program::page_reply serve(const program::page_request& request,
                                     const std::vector<serving_sink*>& all) = 0;

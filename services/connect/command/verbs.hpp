@@ -3,6 +3,7 @@
 
 #include "schema/host_port.hpp"
 #include "services/connect/command/config_file.hpp"
+#include "services/program/served_tls.hpp"
 
 namespace pessoa::connect {
 
@@ -11,14 +12,18 @@ struct command_options {
   std::string name; // of a connector
   std::vector<std::string> tables;
   std::optional<host_port> http_address;
+  program::served_tls http_tls;
   bool ends = false, yes = false, as_json = false, all_rows = false;
-  // Before the connectors run. The address of the HTTP listener may be empty.
-  std::function<void(const client::cluster&, const std::string& http_address)> introduce;
+  // Before the connectors run. The URL of the HTTP listener may be empty.
+  std::function<void(const client::cluster&, const std::string& http_url)> introduce;
 };
 
 // run_command() for a program that knows schemas and SQL.
 int run_command(int argc, const char* const* argv, const registry& types,
                 const extension_reader& read_extensions);
+
+// --http-listen, which has that description, and the flags that protect it.
+void add_http_listener(const program::command& to, command_options& into, const std::string& about);
 
 int run_connectors(program::console& term, const command_options& o, const config_file& config);
 int check_connectors(program::console& term, const command_options& o, const config_file& config);
