@@ -40,10 +40,26 @@ TEST_CASE("kubernetes: a worker's user has exactly its rights, and that of a rem
 }
 
 TEST_CASE("kubernetes: a pattern that is no prefix gives no rule", "[kubernetes]") {
-  CHECK(rules_for("sink", rights("read topic *\nread topic shop.*")).ok());
+  CHECK(rules_for("sink", rights("read topic shop.*")).ok());
   for (const auto* line : {"read topic *.orders", "read topic eu.*.orders*"})
     CHECK_THAT(rules_for("sink", rights(line)).error().message, Catch::Contains("loginSecret"));
   CHECK_FALSE(program::needed_rights::parse("read orders").ok());
+}
+
+TEST_CASE("kubernetes: no pattern opens the topics of the cluster or of other connectors", "[kubernetes]") {
+  for (const auto* line :
+       {"read topic *", "write topic *", "read topic co*", "read topic connect.a*", "read topic _*"}) {
+    const auto refused = rules_for("sink", rights(line));
+    REQUIRE_FALSE(refused.ok());
+    CHECK_THAT(refused.error().message, Catch::Contains("would also open") && Catch::Contains("loginSecret"));
+  }
+  CHECK(
+      rules_for(
+          "sink",
+          rights(
+              "read topic connections*\nread topic _a*\nread topic __pessoa_schemas\nall topic connect.sink\n"
+              "all transactional-id connect.sink.*"))
+          .ok());
 }
 
 TEST_CASE("kubernetes: no worker's prefix covers what another writes", "[kubernetes]") {

@@ -100,6 +100,11 @@ class Security(ReleaseTest):
         self.assertIn("sql-totals.eu.*", self.failing_upgrade(replicas=1, queries=queries))
         self.assertFalse(self.node_pods())
 
+    def test_sink_of_all_topics_is_refused(self):
+        lake = {"lake": {"config": '[sink.lake]\ntype = "iceberg"\ntopics = ["*"]\nto = "/tmp/lake"\n'}}
+        self.assertIn("would also open connect.*", self.failing_upgrade(replicas=1, connectors=lake))
+        self.assertFalse(self.node_pods())
+
     def test_clients_without_a_login_keep_a_release_open(self):
         self.install_last_release()
         load = Load(self)

@@ -40,6 +40,15 @@ bool share_a_group(const program::needed_rights& one, const program::needed_righ
   });
 }
 
+// Patterns skip the topics that begin so (connect::matches_topic), and rules cannot. Empty: the rule covers none.
+std::string_view find_skipped_prefix(const program::needed_right& right) {
+  if (right.kind != resource_kind::topic || !right.pattern.ends_with('*')) return {};
+  const auto own = std::string_view{right.pattern}.substr(0, right.pattern.size() - 1);
+  for (const std::string_view skipped : {"connect.", "__"})
+    if (skipped.starts_with(own) || own.starts_with(skipped)) return skipped;
+  return {};
+}
+
 } // namespace
 
 std::string user_of(const std::string& deployment) { return joined(user_prefix, deployment); }
@@ -58,6 +67,12 @@ result<std::vector<access_rule>> rules_for(const std::string& deployment,
                    joined(deployment, " uses the topics ", each.pattern,
                           ", but an access rule takes only a name or a prefix: name the topics in one of "
                           "these ways, or give the worker a loginSecret")};
+    if (const auto skipped = find_skipped_prefix(each); !skipped.empty())
+      return error{ec::invalid_argument,
+                   joined(deployment, " uses the topics ", each.pattern,
+                          ", but an access rule for them would also open ", skipped,
+                          "*, which the cluster and connectors keep for themselves: name the topics or a "
+                          "longer prefix, or give the worker a loginSecret")};
     rules.push_back(client::rule_for(user_of(deployment), each.operation, each.kind, each.pattern));
   }
   return rules;

@@ -18,7 +18,7 @@ std::string user_of(const std::string& deployment);
 // Derived, so that every step finds the same one. It changes when the cluster's secret does.
 std::string password_of(const std::string& deployment, const std::string& secret_key);
 
-// Error: invalid_argument, for a pattern that is no prefix, since a rule would have to allow more.
+// Error: invalid_argument, if a rule would have to allow more than a pattern takes: it is no prefix, or one of hidden topics.
 result<std::vector<access_rule>> rules_for(const std::string& deployment,
                                            const program::needed_rights& rights);
 
