@@ -322,7 +322,7 @@ health_finding permissive_finding(const actors::routing_snapshot& routes) {
   return note(routes.access->relaxed ? "as 'pessoa security relax' has chosen"
               : routes.feature_level < level_with_safe_defaults
                   ? "and does not enforce by itself before all nodes are upgraded"
-                  : "until it has long seen none that it would refuse",
+                  : "until its wait for them is over",
               "when 'pessoa security status' shows no such clients, run 'pessoa security enforce'");
 }
 

@@ -1,9 +1,6 @@
 // A permissive cluster begins to enforce: each node's controller watches and reports, and the leading one decides.
 #include "actors/controller/controller_state.hpp"
 
-#include "schema/base/joined.hpp"
-#include "schema/base/units.hpp"
-
 namespace pessoa::actors {
 
 void controller_state::watch_callers() {
@@ -25,10 +22,9 @@ controller_state::records controller_state::enforce_if_quiet() {
   watch_callers();
   auto out = enforcement_.decide(image_, env_->self, now());
   if (!out.empty())
-    env_->log->info("controller",
-                    joined("no client would have been refused for ",
-                           format_milliseconds(env_->enforce_after / std::chrono::milliseconds{1}),
-                           ": the cluster now enforces TLS, login and its rules"));
+    env_->log->info(
+        "controller",
+        "the wait for clients without a login is over: the cluster now enforces TLS, login and its rules");
   return out;
 }
 

@@ -238,7 +238,7 @@ const std::vector<row>& rows() {
        set_switch<&s::insecure>},
       {{"enforce-after", "duration", "1s to 365d", "25h",
         "Time without a client that would be refused, after which a cluster that got its secret later "
-        "enforces it."},
+        "enforces it. Such clients prolong this wait by at most a week."},
        set_duration<&s::enforce_after, second_ms, 365 * day_ms>},
       {{"tls-names", "host list", "", "",
         "Further names and addresses in the certificate that a secured node issues itself."},

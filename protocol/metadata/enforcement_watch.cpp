@@ -36,15 +36,20 @@ void enforcement_watch::look(const metadata_image& image, duration quiet_for, in
   if (!awaits_enforcement(image)) return looked_at_.reset();
   auto witnesses = witnesses_of(image);
   const bool goes_on = looked_at_ && std::ranges::includes(witnesses, witnesses_);
-  watched_ =
-      goes_on ? std::min(watched_ + std::min(now - *looked_at_, look_gap_max), quiet_for) : duration{0};
+  const auto gap = std::min(now - looked_at_.value_or(now), look_gap_max);
+  watched_ = goes_on ? std::min(watched_ + gap, quiet_for) : duration{0};
+  awaited_ = looked_at_ ? awaited_ + gap : duration{0};
   witnesses_ = std::move(witnesses);
   looked_at_ = now;
 }
 
 std::optional<duration> enforcement_watch::time_left() const {
   if (!looked_at_) return std::nullopt;
-  return std::max(wait_ - watched_, duration{0});
+  return std::clamp(wait_ - watched_, duration{0}, time_to_limit());
+}
+
+duration enforcement_watch::time_to_limit() const {
+  return std::max(wait_ + extension_max - awaited_, duration{0});
 }
 
 metadata_records enforcement_watch::decide(const metadata_image& image, node_id self, instant now) const {
@@ -52,7 +57,7 @@ metadata_records enforcement_watch::decide(const metadata_image& image, node_id 
   PESSOA_ASSERT(awaits_enforcement(image));
   const auto is_quiet = [&](node_id node) {
     const auto found = reports_.find(node);
-    return node == self
+    return node == self || time_to_limit() == duration{0}
            || (found != reports_.end() && found->second.process == image.find_node(node)->registration.process
                && now - found->second.heard_at <= report_lifetime);
   };

@@ -3,6 +3,8 @@
 // Each node watches its own callers, and reports to the controller while its wait is over. The controller remembers a report
 // only for a moment, so a new controller needs no history. A node that restarts has forgotten its callers, and waits anew; when
 // one is lost or removed, all others do.
+//
+// A stranger looks like a forgotten client, so the wait has a limit. A controller that has watched that long needs no reports.
 #pragma once
 
 #include "protocol/metadata/metadata_image.hpp"
@@ -20,6 +22,8 @@ namespace pessoa::protocol {
 class enforcement_watch {
 public:
   static constexpr duration look_interval = std::chrono::milliseconds{500};
+  // Callers prolong the wait by at most this.
+  static constexpr duration extension_max = std::chrono::weeks{1};
 
   explicit enforcement_watch(duration wait = {}) : wait_(wait) {}
 
@@ -39,8 +43,11 @@ private:
     instant heard_at;
   };
 
+  [[nodiscard]] duration time_to_limit() const;
+
   duration wait_;
-  duration watched_{0};
+  duration watched_{0}; // without a caller
+  duration awaited_{0}; // in all
   std::optional<instant> looked_at_;
   std::set<node_id> witnesses_; // at the last look
   std::map<node_id, report> reports_;

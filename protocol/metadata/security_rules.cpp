@@ -1,5 +1,6 @@
 #include "protocol/metadata/security_rules.hpp"
 
+#include "protocol/metadata/enforcement_watch.hpp"
 #include "protocol/metadata/feature_rules.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/feature_level.hpp"
@@ -27,7 +28,12 @@ access_changed access_record(access_changed change, const metadata_image& image)
 }
 
 result<void> check_node_security(const node_registered& coming, const metadata_image& image) {
-  if (coming.security != security_mode::none || image.access()->mode != security_mode::enforcing) return {};
+  if (coming.security != security_mode::none) return {};
+  // A stranger's node would keep the cluster permissive for good.
+  if (awaits_enforcement(image) && image.find_node(coming.node) == nullptr)
+    return {ec::denied,
+            "this cluster is being secured, so a new node needs its secret: start it with --secret-file"};
+  if (image.access()->mode != security_mode::enforcing) return {};
   return {ec::denied,
           joined("node ", coming.node, " belongs to a secured cluster: start it with --secret-file")};
 }

@@ -1,4 +1,4 @@
-// A permissive cluster enforces by itself, and never shuts out a client that it has served within the wait.
+// A permissive cluster enforces by itself, and until its limit never shuts out a client that it has served within the wait.
 #include "protocol/metadata/enforcement_watch.hpp"
 #include "protocol/metadata/maintenance_rules.hpp"
 #include "protocol/metadata/security_rules.hpp"
@@ -60,9 +60,16 @@ struct watched_cluster : metadata_fixture {
 
   [[nodiscard]] bool enforces() const { return image.access()->mode == security_mode::enforcing; }
 
-  void pass(duration span) {
+  // Every node serves one, again and again.
+  void pass_with_strangers(duration span) {
+    for (const auto end = now + span; now < end && !enforces(); pass(quiet_wait / 2, 5s))
+      for (const auto& [id, node] : nodes)
+        serve_stranger(id);
+  }
+
+  void pass(duration span, duration step = enforcement_watch::look_interval) {
     for (const auto end = now + span; now < end && !enforces();) {
-      now += enforcement_watch::look_interval;
+      now += step;
       for (auto& [id, node] : nodes) {
         if (!node.is_up) continue;
         node.watch.look(image, node.tolerated_at ? now - *node.tolerated_at : duration::max(), now);
@@ -138,6 +145,22 @@ TEST_CASE_METHOD(watched_cluster, "enforcement: a lost node delays it by one wai
   CHECK_FALSE(enforces());
   pass(1s);
   CHECK(enforces());
+}
+
+TEST_CASE_METHOD(watched_cluster,
+                 "enforcement: strangers prolong the wait by at most a week, unless a user has relaxed",
+                 "[access]") {
+  constexpr duration day = 24h;
+  const bool is_relaxed = GENERATE(false, true);
+  begin();
+  if (is_relaxed) must(access_record(relaxing, image));
+  pass_with_strangers(6 * day);
+  start(node_id{2});
+  lose(node_id{3});
+  pass_with_strangers(day + quiet_wait / 2);
+  CHECK_FALSE(enforces());
+  pass_with_strangers(quiet_wait);
+  CHECK(enforces() != is_relaxed);
 }
 
 TEST_CASE_METHOD(watched_cluster, "enforcement: suspended nodes have not watched", "[access]") {

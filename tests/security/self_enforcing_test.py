@@ -40,10 +40,22 @@ class SelfEnforcing(SecuredWorld, ConsoleWorld):
             for _ in range(4 * (WAIT + 2)):
                 self.assertIsNotNone(stranger.ask("describe_topic_partitions", name="orders"))
                 time.sleep(0.25)
-            self.assertRegex(self.report(), "refused, and keep the cluster permissive: User:ANONYMOUS at 127.0.0.1 .*enforce --yes")
+            self.assertRegex(self.report(), "permissive for at most a further week: User:ANONYMOUS at 127.0.0.1 .*enforce --yes")
         self.until(lambda: self.modes() == ["enforcing"] * 3)
         self.fails(5, "this cluster is secured", "topic", "list")
         self.assertNotIn("permissive", self.report())
+
+    def test_a_node_without_the_secret_joins_only_after_the_choice_to_relax(self):
+        self.members = [self.start(self.path("1"))]
+        self.restart(0, *self.secret, "--enforce-after", "25h")
+        join = "--peer-listen", "127.0.0.1:0", "--join", self.members[0].at["peer"]
+        stranger = Node(self, self.path("2"), *join, new=False)
+        self.assertEqual(stranger.ready, "")
+        self.assertIn("a new node needs its secret", stranger.errors())
+        self.assertEqual(self.modes(), ["permissive"])
+        self.ok("security", "relax", *self.secret)
+        self.assertTrue(Node(self, self.path("2"), *join, new=False).ready)
+        self.assertEqual(self.modes(), ["permissive", "open"])
 
     def test_the_choice_to_relax_outlasts_a_restart(self):
         self.members = [self.start(self.path("1"))]

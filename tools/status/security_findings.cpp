@@ -52,7 +52,8 @@ part_findings examine_permissive_cluster(const examination& exam) {
           ? joined("the cluster enforces its security in ", describe_wait(left_ms),
                    " at the earliest, if it sees no client that it would refuse")
           : joined("these clients of the last ", describe_wait(wait_ms),
-                   " would be refused, and keep the cluster permissive: ", describe_callers(callers));
+                   " would be refused, and keep the cluster permissive for at most a further week: ",
+                   describe_callers(callers));
   auto finding = exam.finding(status_severity::warning, status_part::cluster, text,
                               {"security", "status", "--since", describe_wait(wait_ms)});
   if (!callers.empty())
