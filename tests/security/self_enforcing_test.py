@@ -40,7 +40,7 @@ class SelfEnforcing(SecuredWorld, ConsoleWorld):
             for _ in range(4 * (WAIT + 2)):
                 self.assertIsNotNone(stranger.ask("describe_topic_partitions", name="orders"))
                 time.sleep(0.25)
-            self.assertRegex(self.report(), "permissive for at most a further week: User:ANONYMOUS at 127.0.0.1 .*enforce --yes")
+            self.assertRegex(self.report(), "at the earliest; .* by at most a week in all: User:ANONYMOUS at 127.0.0.1 .*enforce --yes")
         self.until(lambda: self.modes() == ["enforcing"] * 3)
         self.fails(5, "this cluster is secured", "topic", "list")
         self.assertNotIn("permissive", self.report())
@@ -66,6 +66,9 @@ class SelfEnforcing(SecuredWorld, ConsoleWorld):
         time.sleep(WAIT)
         self.assertEqual(self.modes(), ["permissive"])
         self.assertIn("as 'pessoa security relax' has chosen", self.report())
+        self.restart(0, *self.secret, "--enforce-after", "25h")
+        self.ok("topic", "list")
+        self.assertIn("would be refused if the cluster enforced its security: User:ANONYMOUS", self.report())
         self.ok("security", "enforce", *self.secret)
         self.until(lambda: self.modes() == ["enforcing"])
 

@@ -78,12 +78,13 @@ client::error held_open(const release& of, std::vector<std::string> holders) {
   }
   const auto pessoa =
       joined("kubectl -n ", of.api().namespace_name(), " exec ", of.pod_name(0), " -- pessoa ");
-  return with_remedy(
-      ec::denied,
-      "the cluster has its secret, but still serves everyone, because these clients would be refused:"
-          + indented(program::join(holders, "\n")),
-      joined("give each a login with '", pessoa, "user create'; when '", pessoa,
-             "security status' lists none, which takes ", recent_time.count(), " minutes, upgrade again"));
+  return with_remedy(ec::denied,
+                     "the cluster has its secret, but still serves everyone, by default for 8 days, because "
+                     "these clients would be refused:"
+                         + indented(program::join(holders, "\n")),
+                     joined("give each a login with '", pessoa, "user create'; when '", pessoa,
+                            "security status' lists none, which takes ", recent_time.count(),
+                            " minutes, upgrade again"));
 }
 
 } // namespace

@@ -47,13 +47,14 @@ part_findings examine_permissive_cluster(const examination& exam) {
                               each.client_id.empty() ? each.listener : pessoa::quoted(each.client_id), ")"));
   }
   if (callers.empty() && left_ms < 0) return {};
+  const auto earliest =
+      joined("the cluster enforces its security in ", describe_wait(left_ms), " at the earliest");
+  const auto refused = joined("these clients of the last ", describe_wait(wait_ms), " would be refused");
   const auto text =
-      callers.empty()
-          ? joined("the cluster enforces its security in ", describe_wait(left_ms),
-                   " at the earliest, if it sees no client that it would refuse")
-          : joined("these clients of the last ", describe_wait(wait_ms),
-                   " would be refused, and keep the cluster permissive for at most a further week: ",
-                   describe_callers(callers));
+      callers.empty() ? earliest + ", if it sees no client that it would refuse"
+      : left_ms < 0   ? joined(refused, " if the cluster enforced its security: ", describe_callers(callers))
+                      : joined(earliest, "; ", refused,
+                               ", and prolong that wait by at most a week in all: ", describe_callers(callers));
   auto finding = exam.finding(status_severity::warning, status_part::cluster, text,
                               {"security", "status", "--since", describe_wait(wait_ms)});
   if (!callers.empty())
