@@ -139,7 +139,7 @@ class Batch:
             self.world.assertNotIsInstance(results.get(target), str, each.theirs)
             self.world.counts["comparisons with " + ("PostgreSQL" if each.theirs else "a query that ends")] += 1
             if not each.theirs:
-                results[target] = self.world.select(each.ours, "--on-bad-record", "skip")
+                results[target] = self.world.select(each.as_select, "--on-bad-record", "skip")
         return {target: each.rows_of(results[target]) for target, each in versions.items()}
 
     def _difference(self, target, expected):

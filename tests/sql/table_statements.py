@@ -27,6 +27,7 @@ class Version:
     ours: str
     theirs: str | None
     values: list
+    as_select: str  # for a query that ends
 
     def rows_of(self, result):
         """Of equal keys or extremes any may be shown, so their scales do not count."""
@@ -79,7 +80,7 @@ class TableQuery:
                                 Expression(f"count(DISTINCT {number}::numeric)", "bigint")),
                            *(generator.aggregate() for _ in range(pick(0, 1, 2, 3)))]
         if self.has_bad_rows:
-            self.aggregates.append(Expression(f"count({self.bad_value().text})", "bigint"))
+            self.aggregates.append(Expression(f"count({self.bad_value().text})", "bigint"))  # last, for without_bad_match()
         self.size, self.hops = pick(120, 300, 86400), pick(1, 1, 2, 3)
         self.key_names = {f"c{i}" for i in range(len(self.keys) + (self.shape == "windows"))}
 
@@ -98,9 +99,18 @@ class TableQuery:
         values = [generator.pick(*last), generator.value(2), generator.value(1), *[self.bad_value()] * self.has_bad_rows]
         rest = f"FROM {self.source} WHERE {where}"
         # A row with several results is bad.
-        return Version(f"SELECT {generator.items(values)} {rest}",
+        ours = f"SELECT {generator.items(values)} {rest}"
+        return Version(ours,
                        f"SELECT * FROM (SELECT {generator.items(values)}, count(*) OVER (PARTITION BY {self.first}.id) AS n {rest}) r "
-                       "WHERE n = 1", values)
+                       "WHERE n = 1", values, ours)
+
+    def without_bad_match(self, where):
+        """A continuous query skips a row of the first table with all its matches, and a query that ends only the bad match."""
+        if not (self.has_bad_rows and self.has_many_matches):
+            return where
+        key, rest = f"{self.first}._key", f"FROM {self.source} WHERE {where} GROUP BY 1"
+        counts = f"SELECT {key} AS k, count(*) + 0 * {self.aggregates[-1].text} AS n {rest} UNION ALL SELECT {key}, -count(*) {rest}"
+        return f"{where} AND {key} IN (SELECT s.k FROM ({counts}) s GROUP BY 1 HAVING sum(s.n) = 0)"
 
     def groups(self, where):
         pick, has_windows = self.generator.pick, self.shape == "windows"
@@ -124,8 +134,10 @@ class TableQuery:
         def select(source, condition, keys):
             return f"SELECT {self.generator.items(values)} FROM {source} WHERE {condition}{' GROUP BY ' * bool(keys)}{', '.join(keys)}"
 
-        return Version(select(self.source, where, our_keys) + f" HAVING {having}" * (having != "true"),
-                       select(their_source, their_where, their_keys) + f" HAVING {having} AND count(*) <> {divisor}", values)
+        ours, as_select = (select(self.source, each, our_keys) + f" HAVING {having}" * (having != "true")
+                           for each in (where, self.without_bad_match(where)))
+        return Version(ours, select(their_source, their_where, their_keys) + f" HAVING {having} AND count(*) <> {divisor}", values,
+                       as_select)
 
 
 def draw_queries(generator, count):

@@ -15,7 +15,7 @@ namespace pessoa::sql {
 
 namespace {
 
-// What becomes of an operator's rows on their way to the results.
+// The fate of an operator's rows on their way to the results.
 struct row_use {
   bool shows_order = true;
   bool may_end_early = false;

@@ -15,7 +15,7 @@ struct format_error : std::runtime_error {
   size_t line;
 };
 
-// What is left of a line. Functions throw format_error.
+// The rest of a line. Functions throw format_error.
 struct line {
   size_t number = 0;
   std::string text; // has no space at either end
