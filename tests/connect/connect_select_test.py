@@ -92,7 +92,7 @@ class Select(CaptureWorld):
         for select, pattern in (("count(*) AS n", "(?s)cannot aggregate" + query),
                                 ("SELECT a.id FROM shop.t a JOIN u ON u.id = a.id", "(?s)cannot join" + query),
                                 ("DISTINCT id", "(?s)DISTINCT" + query),
-                                ("id WHERE id IN (SELECT 1)", "(?s)subquer.*continuous quer"),
+                                ("id WHERE id IN (SELECT 1)", "(?s)cannot have a subquery.*with pessoa sql"),
                                 ("id ORDER BY id", "never ends"),
                                 ("INSERT INTO a SELECT * FROM shop.t", "no INSERT"),
                                 ("WHERE id > 1", r"begin with \*"),
