@@ -43,12 +43,13 @@ class Queries(ConsoleWorld):
         self.assertEqual(self.select("SELECT n FROM orders ORDER BY n DESC")["rows"], [[n] for n in range(1199, 199, -1)])
         self.write("exact", [EXACT])
         self.assertEqual(self.select("SELECT * FROM exact")["rows"], [[9223372036854775807123, Decimal("1.10"), [9007199254740993]]])
-        self.assertEqual(self.select("SELECT id + 1, tags, absent FROM exact", textCells=True)["rows"],
+        self.assertEqual(self.select("SELECT id + 1, tags, absent FROM exact WHERE absent IS NULL", textCells=True)["rows"],
                          [["9223372036854775807124", "[9007199254740993]", None]])
+        self.refused(self.ask("SELECT absent FROM exact"), 400, "no record of exact has the member absent")
 
     def test_everything_that_a_result_lacks_is_reported_without_flags(self):
         self.write_faulty_records()
-        statement = "SELECT sum(n), max(at::timestamptz), min(absent) FROM faulty"
+        statement = "SELECT sum(n), max(at::timestamptz), min(absent) FROM faulty WHERE absent IS NULL"
         stopped = self.ask(statement)
         self.refused(stopped, 400, "topic faulty, partition 0, offset 1")
         self.assertIn("skip bad records", stopped.json()["error"]["hint"])
@@ -186,12 +187,12 @@ class Queries(ConsoleWorld):
         self.assertEqual(browser.find_all("main img, #injected"), [])
         run("SELECT n FROM orders")
         browser.see("cut after 1,000 rows", ".notice.warn")
-        run("SELECT n FROM orders UNION SELECT 1")
+        run("SELECT median(n) FROM orders")
         browser.see("^", ".notice.bad pre")
         self.assertIn("monospace", browser.find(".notice.bad pre").value_of_css_property("font-family"))
         run("INSERT INTO copy SELECT * FROM orders")
         browser.see("pessoa sql 'INSERT INTO copy SELECT * FROM orders'", ".notice.bad")
-        run("SELECT sum(n), max(at::timestamptz), min(absent) FROM faulty")
+        run("SELECT sum(n), max(at::timestamptz), min(absent) FROM faulty WHERE absent IS NULL")
         browser.see("topic faulty, partition 0, offset 1", ".notice.bad")
         browser.find("[name=skipBadRecords]").click()
         browser.click("Run")
