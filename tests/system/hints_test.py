@@ -142,7 +142,7 @@ class Remedies(World):
 
     def test_a_command_in_a_hint_has_no_control_characters(self):
         self.start()
-        ended = self.fails(2, "duckdb -c", "sql", "WITH a AS (SELECT 'x\ty\\') SELECT * FROM a")
+        ended = self.fails(2, "duckdb -c", "sql", "WITH RECURSIVE a AS (SELECT 'x\ty\\') SELECT * FROM a")
         word = re.search(r"duckdb -c (.*)", ended.err.decode())[1]
         self.assertTrue(word.isprintable(), word)
         printed = subprocess.run(["bash", "-c", f"printf %s {word}"], capture_output=True, check=True).stdout

@@ -1,4 +1,4 @@
-// What the operators of a plan tree share.
+// The base of the operators of a plan tree.
 //
 // An input is a multiset of rows, and arrives as rows with weights: 1 adds a row, and -1 takes it back. A row is the present
 // content of the columns. An operator leaves the columns of its input as it has found them.

@@ -65,7 +65,7 @@ private:
     syntax value; // unresolved
   };
 
-  // What * gives at one place: a column of a source, or a merged one in the place of those that it merges.
+  // A column of *: that of a source, or a merged one in the place of those that it merges.
   struct star_part {
     size_t source;
     std::optional<size_t> column;
