@@ -118,7 +118,7 @@ private:
       absorb(session, std::move(at->second));
     append_ordered(buffer_.assign(key), session.window.end_ms);
     auto& [stored_key, stored] = *sessions_.emplace(buffer_, std::move(session)).first;
-    add_row(stored, tree_node_bytes + sizeof stored_key + sizeof stored + heap_bytes(stored_key));
+    add_row(stored, tree_node_bytes + sizeof(std::string) + sizeof stored + heap_bytes(stored_key));
   }
 
   void absorb(final_group& session, final_group reached) const {

@@ -53,7 +53,8 @@ void view::take(values result, int64_t weight) {
   auto& results = group.results[full_key];
   const bool was_doubled = weight_of(results) > 1;
   const auto [at, is_new] = results.try_emplace(to_json_object(plan_, std::move(result)));
-  const auto bytes = 2 * (tree_node_bytes + sizeof *at) + sizeof results + full_key.size() + at->first.size();
+  const auto bytes =
+      2 * (tree_node_bytes + sizeof *at) + sizeof(versions) + full_key.size() + at->first.size();
   at->second += weight;
   PESSOA_ASSERT(at->second >= 0, usual_key, at->first);
   memory_.resize(is_new ? 0 : bytes, at->second == 0 ? 0 : bytes);
