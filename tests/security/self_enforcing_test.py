@@ -69,7 +69,7 @@ class SelfEnforcing(SecuredWorld, ConsoleWorld):
         self.restart(0, *self.secret, "--enforce-after", "25h")
         self.ok("topic", "list")
         self.assertIn("would be refused if the cluster enforced its security: User:ANONYMOUS", self.report())
-        self.ok("security", "enforce", *self.secret)
+        self.ok("security", "enforce", "--yes", *self.secret)
         self.until(lambda: self.modes() == ["enforcing"])
 
 
