@@ -21,6 +21,7 @@ pessoa_library(pessoa_api
     front_compaction.cpp
     front_ownership.cpp
     front_restore.cpp
+    cut_rights.cpp
     groups.cpp
     health.cpp
     loss_acceptance.cpp

@@ -1,6 +1,7 @@
 #include "api/front.hpp"
 
 #include "api/bridge.hpp"
+#include "api/cut_rights.hpp"
 #include "api/doubtful_change.hpp"
 #include "api/letter_defaults.hpp"
 #include "api/rights.hpp"
@@ -237,7 +238,10 @@ kj::Promise<result<offset>> front::delete_records(const topic_id& topic, partiti
 
 kj::Promise<result<protocol::group_answer>> front::ask_group(const std::string& group,
                                                              protocol::group_request request) {
-  if (auto allowed = api::permit(*this, needs_of(request), resource_kind::group, group); !allowed)
+  const auto* fetch = std::get_if<protocol::fetch_offsets>(&request);
+  if (auto allowed = fetch != nullptr ? permit_fetch(*this, *fetch)
+                                      : api::permit(*this, needs_of(request), resource_kind::group, group);
+      !allowed)
     return result<protocol::group_answer>{allowed.error()};
   if (std::holds_alternative<protocol::delete_group>(request))
     return logged("deleted consumer group " + pessoa::quoted(group),

@@ -98,6 +98,7 @@ pessoa_library(pessoa_client_worker PLANTED
   SOURCES
     worker/cluster_access.cpp
     worker/column_publishing.cpp
+    worker/cuts.cpp
     worker/key_survey.cpp
     worker/reader_position.cpp
     worker/record_writer.cpp

@@ -14,6 +14,7 @@ pessoa_library(pessoa_schema
     base/text.cpp
     base/units.cpp
     bucket_address_posix.cpp
+    cut_offsets.cpp
     batch/batch_filter.cpp
     batch/compression.cpp
     batch/compression_gzip.cpp

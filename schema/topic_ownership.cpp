@@ -2,6 +2,7 @@
 
 #include "schema/base/joined.hpp"
 #include "schema/base/shell_word.hpp"
+#include "schema/cut_offsets.hpp"
 #include "schema/topic_config.hpp"
 
 namespace pessoa {
@@ -24,6 +25,7 @@ result<void> check_owner(std::string_view owner) {
 }
 
 bool is_transactional_id_of(std::string_view owner, std::string_view id) {
+  if (!owner.empty() && id == cut_group_of(owner) + ".0") return true; // a view has one task
   const auto prefix = joined(is_source_owner(owner) ? "connect." : "", name_in_owner(owner), '.');
   if (!id.starts_with(prefix)) return false;
   // A source's id goes on with the task's number, and a query's with an input topic and its partition.

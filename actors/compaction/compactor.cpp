@@ -4,6 +4,7 @@
 #include "actors/verification_request.hpp"
 #include "protocol/hosting/disk_warning.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/cut_offsets.hpp"
 #include "schema/probes.hpp"
 
 #include <algorithm>
@@ -248,6 +249,8 @@ void compactor::begin(const topic_config& config, offset last_stable, offset cle
     const bool is_held = queue && queue->at < readers->valid_below.last_stable;
     obstacle_ = is_held ? compaction_obstacle{compaction_obstacle::cause::queue, queue->reader}
                         : compaction_obstacle{};
+    if (is_held && queue->reader == cut_group_of(config.ownership.owner))
+      obstacle_ = {compaction_obstacle::cause::cut, config.ownership.owner};
     if (is_held) floors_.note_holder(*queue, held_pause(env));
     return wait_for_readers(config);
   }

@@ -38,6 +38,9 @@ remnant explain(const compaction_obstacle& obstacle, const std::string& topic) {
     return {waiting, "queue", joined("queue ", pessoa::quoted(obstacle.detail), " has unfinished jobs in it"),
             "let a worker finish them, or run "
                 + cited(command_for("queue delete", obstacle.detail, "--topic", topic, "--yes"))};
+  case cause::cut:
+    return {waiting, "owner", obstacle.detail + " has not finished a snapshot or a transaction",
+            "let it run; if it is no longer in use, run " + cited(hand_over_command(topic, ""))};
   case cause::failure:
     return {waiting, "replica", obstacle.detail, "mend that; the node then tries again"};
   case cause::none:

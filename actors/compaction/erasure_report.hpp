@@ -19,10 +19,11 @@ struct compaction_obstacle {
     backup,
     floors,
     queue,
+    cut,
     failure
   };
   cause why = cause::none;
-  std::string detail = {}; // the offset of the transaction, the name of the queue, or the error
+  std::string detail = {}; // the offset of the transaction, the queue, the owner, or the error
 };
 
 class erasure_report {

@@ -4,6 +4,7 @@
 #include "actors/routing.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/shell_word.hpp"
+#include "schema/cut_offsets.hpp"
 
 #include <algorithm>
 #include <atomic>
@@ -16,9 +17,15 @@ namespace {
 constexpr duration floors_lifetime = std::chrono::seconds{10};
 constexpr duration glance_patience = std::chrono::seconds{1};
 
-notice holder_notice(const reader_floor& holder, const std::string& topic, floor_watch::harm why) {
+notice holder_notice(const reader_floor& holder, const topic_route& of, floor_watch::harm why) {
+  const auto& topic = of.name;
   const auto subject = joined("holders/", topic, '/', holder.reader);
   const auto name = pessoa::quoted(holder.reader);
+  if (const auto& owner = of.config.ownership.owner; holder.is_queue && holder.reader == cut_group_of(owner))
+    return {subject,
+            joined(owner, " holds up the compaction of topic ", pessoa::quoted(topic),
+                   ", because it has not finished a snapshot or a transaction"),
+            joined("let it run; if it is no longer in use, run: ", hand_over_command(topic, ""))};
   if (holder.is_queue)
     return {subject,
             joined("queue ", name, " holds up the compaction of topic ", pessoa::quoted(topic),
@@ -98,7 +105,7 @@ void floor_watch::name_holders(const std::vector<reader_floor>& holders, harm wh
     const auto routes = env_.routes->load();
     const auto* topic = routes->find(partition_.topic);
     if (topic == nullptr) break;
-    auto what = holder_notice(holder, topic->name, why);
+    auto what = holder_notice(holder, *topic, why);
     subjects_.push_back(what.subject);
     env_.notices.note(std::move(what), env_.time->now(), env_.upkeep_interval + std::chrono::hours{1});
   }

@@ -49,6 +49,10 @@ bool routed_topics::is_compacted(const std::string& name) const {
   const auto* topic = routes_->find(name);
   return topic != nullptr && topic->config.compacts();
 }
+std::string routed_topics::owner_of(const topic_id& id) const {
+  const auto* topic = routes_->find(id);
+  return topic != nullptr ? topic->config.ownership.owner : "";
+}
 bool routed_topics::has_due_times(const topic_id& id) const {
   const auto* topic = routes_->find(id);
   return topic != nullptr && topic->config.index_due;

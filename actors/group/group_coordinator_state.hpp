@@ -29,6 +29,7 @@ public:
   [[nodiscard]] int64_t version() const override { return routes_->index.value(); }
   [[nodiscard]] std::optional<topic> find(const std::string& name) const override;
   [[nodiscard]] std::string name_of(const topic_id& id) const override;
+  [[nodiscard]] std::string owner_of(const topic_id& id) const override;
   [[nodiscard]] std::vector<std::string> names() const override;
   [[nodiscard]] std::set<std::string> racks_of(const partition_key& partition) const override;
   [[nodiscard]] leader_epoch epoch_of(const partition_key& partition) const override;

@@ -1,5 +1,7 @@
 #include "client/core/chunk_reader.hpp"
 
+#include "schema/batch/batch_filter.hpp"
+
 #include <algorithm>
 
 namespace pessoa::client {
@@ -35,6 +37,8 @@ result<void> chunk_reader::open_next() {
   rest_begin_ += whole.size();
   // Behind the position already, or nothing for people: only its place counts.
   if (end <= position_) return {};
+  has_met_compaction_ =
+      has_met_compaction_ || has_lost_records(header) || header.base_offset.value() > position_;
   if (header.control() || header.record_count == 0) {
     position_ = end;
     return {};

@@ -10,6 +10,7 @@
 
 #include <memory>
 #include <optional>
+#include <utility>
 #include <vector>
 
 namespace pessoa::client {
@@ -26,6 +27,8 @@ public:
 
   // The offset after the last record that was appended or passed over.
   [[nodiscard]] int64_t position() const { return position_; }
+  // Whether compaction has removed records from the batches since the last call. Markers and aborted ones do not count.
+  bool take_compaction() { return std::exchange(has_met_compaction_, false); }
   [[nodiscard]] bool done() const { return rest_begin_ == chunk_->data.size() && !batch_; }
   [[nodiscard]] const chunk& of() const { return *chunk_; }
 
@@ -37,6 +40,7 @@ private:
   int64_t position_;
   std::shared_ptr<batch_reader> batch_; // the one being read
   int64_t batch_end_ = 0;
+  bool has_met_compaction_ = false;
 };
 
 } // namespace pessoa::client

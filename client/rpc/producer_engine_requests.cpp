@@ -1,6 +1,7 @@
 // Puts a producer's batches into requests, one for each node as far as they fit, and takes the answers.
 #include "client/rpc/producer_engine.hpp"
 
+#include "schema/error_reasons.hpp"
 #include "schema/limits.hpp"
 #include "schema/wire/convert.hpp"
 
@@ -154,9 +155,16 @@ void producer_engine::take_outcome(const std::shared_ptr<link>& at, const outgoi
   partition_queue::actions actions;
   {
     std::lock_guard lock{sink->mutex};
-    actions = sink->queue.answered(batch.what.attempt, outcome, true, cluster_->now(), random_);
-    if (auto of = sink->topic.lock(); of && epoch_of(*of, *sink) != batch.epoch)
-      sink->queue.leader_changed(); // while it was on its way
+    const auto of = sink->topic.lock();
+    // Either the leader or this producer has not heard of the setting's last change, so fresh metadata decides.
+    const bool disagrees =
+        !outcome && outcome.error().reason == error_reason::index_missing && of && of->due_horizon_ms >= 0;
+    actions = sink->queue.answered(
+        batch.what.attempt,
+        disagrees ? error{ec::leader_not_available, "the partition's leader has not heard of index.due yet"}
+                  : outcome,
+        true, cluster_->now(), random_);
+    if (of && epoch_of(*of, *sink) != batch.epoch) sink->queue.leader_changed(); // while it was on its way
   }
   carry_out(sink, std::move(actions), nullptr);
   answered(at, batch.number, sink);

@@ -46,7 +46,7 @@ kj::Promise<result<bool>> was_compacted(engine& core, const topic_info& topic, i
 
 // Whether a record beyond the pass may have replaced one of it. Followers compact on their own, and no leader knows how far.
 kj::Promise<result<bool>> may_be_overtaken(engine& core, const table_pass& done) {
-  if (done.may_read_followers || !core.config().rack.empty()) return result<bool>{true};
+  if (done.may_read_followers.value_or(!core.config().rack.empty())) return result<bool>{true};
   auto ask = [partition = done.at.partition, end = done.range.end](link& to, const known_topic& topic) {
     auto call = to.consumer().offsetRequest();
     auto request = call.initRequest();

@@ -22,8 +22,8 @@ struct table_pass {
   offset_range range;  // a negative start is the log's
   int64_t records = 0; // that the reader has got from it
   bool has_fixed_end = false;
-  bool may_read_followers = false;         // although the cluster's own settings name no rack
-  std::optional<instant> first_ended = {}; // none in the first pass
+  std::optional<bool> may_read_followers = {}; // none: if the cluster's own settings name a rack
+  std::optional<instant> first_ended = {};     // none in the first pass
 
   // Otherwise next_pass() has nothing to find out.
   [[nodiscard]] bool has_holes() const { return records < range.end - std::max<int64_t>(range.start, 0); }

@@ -81,22 +81,25 @@ void partition_reader::assign() {
 result<partition_reader::slice> partition_reader::read() {
   std::vector<received> entries;
   std::vector<std::shared_ptr<const void>> owners;
+  bool has_met_compaction = false;
   // A report ends the call, so that no later error can hide it.
   while (entries.empty() && !fetched_.gap && !fetched_.missed) {
     if (!chunk_) {
       PESSOA_TRY(fetched_, cluster_.consumer_->take_from(at_));
+      const auto next = fetched_.data ? fetched_.data->from : fetched_.position.value_or(taken_end_);
+      has_met_compaction = has_met_compaction || next > taken_end_;
+      taken_end_ = fetched_.position.value_or(taken_end_);
       if (!fetched_.data) break;
       chunk_.emplace(*std::exchange(fetched_.data, std::nullopt));
     }
     entries.reserve(slice_records);
     PESSOA_CHECK(chunk_->read(slice_records, entries, owners));
+    has_met_compaction = chunk_->take_compaction() || has_met_compaction;
     if (chunk_->done()) chunk_.reset();
   }
-  return slice{{std::move(entries), std::move(owners)},
-               chunk_ ? chunk_->position() : fetched_.position,
-               chunk_ ? std::nullopt : fetched_.at_end_as_of,
-               std::exchange(fetched_.gap, std::nullopt),
-               std::exchange(fetched_.missed, std::nullopt)};
+  return slice{{std::move(entries), std::move(owners)},       chunk_ ? chunk_->position() : fetched_.position,
+               chunk_ ? std::nullopt : fetched_.at_end_as_of, std::exchange(fetched_.gap, std::nullopt),
+               std::exchange(fetched_.missed, std::nullopt),  has_met_compaction};
 }
 
 void partition_reader::pause(bool paused) {

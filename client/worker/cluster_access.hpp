@@ -145,6 +145,7 @@ public:
     // As in partition_read. A reader that stops for `missed` must not store this slice's position.
     std::optional<offset_gap> gap = {};
     std::optional<missed_deletions> missed = {};
+    bool has_met_compaction = false; // records below `position` may have been replaced by later ones
   };
   // The next records that are fetched; there may be none.
   result<slice> read();
@@ -166,6 +167,7 @@ private:
   topic_partition at_;
   partition_read fetched_;
   std::optional<chunk_reader> chunk_;
+  int64_t taken_end_ = 0; // of the chunks so far
   bool paused_ = false;
 };
 

@@ -2,6 +2,7 @@
 
 #include "api/rights.hpp"
 #include "node/rpc/requests.hpp"
+#include "schema/cut_offsets.hpp"
 #include "schema/wire/convert.hpp"
 
 #include <capnp/dynamic.h>
@@ -35,7 +36,8 @@ call_table make_call_table() {
       {"Session.initTransactions", {rights::run_transaction}},
       {"Session.sendOffsets", {rights::commit_offsets_in_transaction, {"offsets"}, "group", unnamed}},
       {"Session.endTransaction", {rights::run_transaction}},
-      {"Session.stableOffsets", {rights::fetch_offsets, {"partitions.topic"}}},
+      // Its handler decides about the group.
+      {"Session.stableOffsets", {{.topic = rights::fetch_offsets.topic}, {"partitions.topic"}}},
       {"GroupMembership.heartbeat", {rights::stay_in_group, {}, own_group}},
       {"GroupMembership.commit", {rights::commit_offsets, {"offsets"}, own_group}},
       {"GroupMembership.subscribe", {rights::join_group, {"topics"}, own_group}},
@@ -149,8 +151,11 @@ result<void> permit_parameter(const api::front& to, const api::needs& operation,
       == capnp::Schema::from<wire::GroupPosition>()) { // its id wins over its name
     const auto position = value.as<wire::GroupPosition>();
     const auto id = wire::read<topic_id>(position.getTopicId());
-    return id.is_nil() ? api::permit(to, operation, kind, text_of(position.getAt().getTopic()))
-                       : api::permit(to, operation, id);
+    // An owner need not read its tables.
+    const bool is_cut = operation.transactional_id && is_cut_note(text_of(position.getMetadata()));
+    const auto& needed = is_cut ? api::rights::produce : operation;
+    return id.is_nil() ? api::permit(to, needed, kind, text_of(position.getAt().getTopic()))
+                       : api::permit(to, needed, id);
   }
   if (path.empty()) return api::permit(to, operation, wire::read<topic_id>(value.as<wire::Uuid>()));
   const std::string field{path.substr(0, path.find('.'))};

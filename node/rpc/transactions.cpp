@@ -1,5 +1,6 @@
 #include "node/rpc/transactions.hpp"
 
+#include "api/cut_rights.hpp"
 #include "api/groups.hpp"
 #include "api/rights.hpp"
 #include "node/rpc/coordinator_route.hpp"
@@ -272,6 +273,9 @@ kj::Promise<void> stable_offsets(
   auto partitions = *std::exchange(request->partitions, std::nullopt);
   request->awaited.insert(partitions.begin(), partitions.end());
   request->stable = !partitions.empty();
+  // A forwarded call reaches the coordinator's front as that of a node.
+  if (const auto allowed = api::permit_fetch(caller.to, *request); !allowed)
+    return fail(context, allowed.error());
   auto answer = [context,
                  partitions = std::move(partitions)](const result<protocol::group_answer>& done) mutable {
     if (!done) return refuse(context, done.error());

@@ -3,6 +3,7 @@
 #include "protocol/group/epoch_doubts.hpp"
 #include "protocol/group/moved_offsets.hpp"
 #include "schema/base/assert.hpp"
+#include "schema/cut_offsets.hpp"
 #include "schema/feature_level.hpp"
 #include "schema/records/consumer_assignment.hpp"
 
@@ -12,6 +13,16 @@
 namespace pessoa::protocol {
 
 namespace {
+
+// A cut is no reader's position, so only those who await it get it.
+void hide_cuts(const fetch_offsets& asked, std::vector<fetched_offset>& offsets) {
+  const auto is_hidden = [&asked](const fetched_offset& each) {
+    return is_cut_note(each.metadata) && !asked.awaited.contains(each.partition);
+  };
+  if (!asked.partitions) std::erase_if(offsets, is_hidden);
+  for (auto& each : offsets)
+    if (is_hidden(each)) each = {each.partition, no_offset, no_epoch, {}};
+}
 
 constexpr size_t protocols_max = 32; // that a member may know: they are compared with those of all others
 
@@ -273,6 +284,7 @@ void consumer_group::fetch(request_id id, const fetch_offsets& asked, const cont
   if (!reconciled_.empty() && !asked.member.empty())
     out.error = reconciled_.check({asked.member, {}}, asked.epoch);
   if (out.error == group_error::none) out.offsets = offsets_.find(asked.partitions);
+  hide_cuts(asked, out.offsets);
   for (auto& each : out.offsets)
     if (asked.partitions && each.next == no_offset && starts_.is_younger(each.partition, at.topics))
       each.next = offset{0};
@@ -331,7 +343,9 @@ void consumer_group::clean_up(timestamp cutoff, const std::set<topic_id>& delete
            && at.now - since->second >= std::min(at.settings.unsubscribed_grace, *retention);
   };
   const auto has_ended = [&](const partition_key& partition, timestamp committed) {
-    return (committed <= cutoff && is_unused(partition.topic)) || deleted.contains(partition.topic);
+    return (committed <= cutoff && is_unused(partition.topic)
+            && !is_cut_note(offsets_.find(std::vector{partition}).front().metadata))
+           || deleted.contains(partition.topic);
   };
   remove_offsets(has_ended, at);
 }

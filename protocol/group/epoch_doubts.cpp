@@ -1,5 +1,6 @@
 #include "protocol/group/epoch_doubts.hpp"
 
+#include "schema/cut_offsets.hpp"
 #include "schema/feature_level.hpp"
 
 namespace pessoa::protocol {
@@ -13,7 +14,7 @@ constexpr size_t epoch_doubts_max = 100'000;
 
 bool lacks_present_epoch(const offset_committed& record, const group_topics& topics) {
   return record.next > offset{0} && record.epoch < topics.epoch_of(record.partition)
-         && topics.feature_level() >= level_with_safe_defaults;
+         && topics.feature_level() >= level_with_safe_defaults && !is_cut_note(record.metadata);
 }
 
 } // namespace

@@ -36,7 +36,8 @@ public:
   // Another one after each change.
   [[nodiscard]] virtual int64_t version() const = 0;
   [[nodiscard]] virtual std::optional<topic> find(const std::string& name) const = 0;
-  [[nodiscard]] virtual std::string name_of(const topic_id& id) const = 0; // empty: there is none
+  [[nodiscard]] virtual std::string name_of(const topic_id& id) const = 0;  // empty: there is none
+  [[nodiscard]] virtual std::string owner_of(const topic_id& id) const = 0; // likewise
   [[nodiscard]] virtual std::vector<std::string> names() const = 0;
   // In which racks it has replicas.
   [[nodiscard]] virtual std::set<std::string> racks_of(const partition_key& partition) const = 0;

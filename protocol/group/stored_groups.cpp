@@ -1,6 +1,7 @@
 #include "protocol/group/stored_groups.hpp"
 
 #include "protocol/group/consumer_group.hpp"
+#include "schema/cut_offsets.hpp"
 #include "schema/mirror_report.hpp"
 #include "schema/ownership_offsets.hpp"
 
@@ -99,6 +100,7 @@ result<offsets_listed> read_offsets_page(table_view& table, const std::string& f
           return false;
         }
         auto& stored = std::get<offset_committed>(*record);
+        if (is_cut_note(stored.metadata)) return true; // a copy of the tables begins without cuts
         bytes += entry_bytes + stored.group.size() + stored.metadata.size();
         out.offsets.push_back(
             {std::move(stored.group), stored.partition, stored.next, std::move(stored.metadata)});
@@ -112,6 +114,13 @@ result<floors_by_partition> read_floors(table_view& table, const floors_query& q
   floors_by_partition out;
   const auto add = [&](const auto& stored) {
     if (stored.next < offset{0} || !query.partitions.contains(stored.partition)) return;
+    if (const auto note = cut_note::decode(stored.metadata)) {
+      // Like a queue's oldest job, a cut keeps all records behind it from compaction.
+      if (note->is != cut_note::standing::at_cut
+          && stored.group == query.cut_groups.at(stored.partition.topic))
+        out[stored.partition].add({stored.next, stored.group, true});
+      return;
+    }
     if (is_mirror_group(stored.group)
         || proves_only_ownership(stored.group, query.topic_names.at(stored.partition.topic)))
       return;

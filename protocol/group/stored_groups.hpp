@@ -23,7 +23,7 @@ result<std::vector<group_record>> read_active_groups(table_view& table);
 struct floors_query {
   request_id id = 0;
   std::set<partition_key> partitions = {};
-  std::map<topic_id, std::string> topic_names = {};
+  std::map<topic_id, std::string> topic_names = {}, cut_groups = {};
 };
 
 struct groups_query {

@@ -11,6 +11,7 @@ target_include_directories(pessoa_connect_state PUBLIC $<BUILD_INTERFACE:${CMAKE
 pessoa_library(pessoa_connect_runtime PLANTED
   SOURCES
     runtime/context.cpp
+    runtime/cut_writer.cpp
     runtime/description_publisher.cpp
     runtime/key_sweep.cpp
     runtime/restored_topics.cpp

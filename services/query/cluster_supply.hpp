@@ -1,4 +1,5 @@
-// Gives a query that ends the committed records of a cluster's topics, up to the high watermarks of its start.
+// Gives a query that ends the committed records of a cluster's topics, as they are at its start: an owned table at its
+// newest cut, and any other topic up to its high watermarks.
 #pragma once
 
 #include "services/query/query.hpp"
@@ -20,11 +21,14 @@ public:
 private:
   [[nodiscard]] client::result<std::unique_ptr<topic_reader>> open_to_present_ends(size_t source) const;
   [[nodiscard]] std::vector<size_t> order_sources() const;
+  client::result<void> await_cuts(const std::string& owner, const wait_check& check);
+  client::result<void> open_at_cuts(const std::string& owner);
 
   client::cluster cluster_;
   const planned_query& query_;
   size_t fetch_bytes_;
   std::function<void(const std::string&)> say_;
+  client::table_cuts cuts_;
   std::map<std::string, client::partition_ranges> ranges_; // by topic
   std::vector<std::unique_ptr<topic_reader>> readers_;     // by source; null once it is handed out
 };

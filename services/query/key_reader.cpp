@@ -20,6 +20,12 @@ bool key_reader::is_beyond_end(const client::keyed_record& record) const {
   return ranges_ && record.offset >= ranges_->at({topic_.name, record.partition}).end;
 }
 
+bool key_reader::has_last_version() const {
+  const auto& records = page_.records;
+  if (records.empty() || !is_beyond_end(records.back())) return !page_.has_more;
+  return !is_beyond_end(records.front());
+}
+
 client::result<void> key_reader::read(const record_visitor& visit) {
   for (const auto& each : page_.records) {
     is_done_ = is_beyond_end(each);

@@ -17,6 +17,8 @@ public:
   client::result<void> read(const record_visitor& visit) override;
   [[nodiscard]] client::scan_progress progress() const override { return {}; }
   [[nodiscard]] bool has_all_keys() const override { return false; }
+  // Whether its first answer shows what the key was at the ends. Requires: no read() yet.
+  [[nodiscard]] bool has_last_version() const;
 
 private:
   key_reader(client::cluster cluster, client::keyed_topic index, client::topic_info topic, std::string key,

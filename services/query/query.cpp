@@ -3,6 +3,7 @@
 #include "client/scan.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
+#include "schema/error_reasons.hpp"
 #include "schema/remedies.hpp"
 #include "services/query/cluster_supply.hpp"
 #include "services/query/look_ahead.hpp"
@@ -263,8 +264,21 @@ client::result<query_summary> run_query(record_supply& supply, const planned_que
 client::result<query_summary> run_query(const client::cluster& cluster, const planned_query& query,
                                         sql::memory_budget& memory, bool skips_bad_records,
                                         const query_hooks& hooks) {
-  cluster_supply supply{cluster, query, fetch_bytes_beside(memory), hooks.say};
-  return run_query(supply, query, memory, skips_bad_records, hooks);
+  constexpr int attempts_max = 20;
+  bool has_emitted = false;
+  auto watched = hooks;
+  watched.emit = [&](sql::values result) {
+    has_emitted = true;
+    hooks.emit(std::move(result));
+  };
+  // Compaction destroys old cuts, so a query that it has overtaken begins again at a later one.
+  for (int attempt = 1;; ++attempt) {
+    cluster_supply supply{cluster, query, fetch_bytes_beside(memory), hooks.say};
+    auto ended = run_query(supply, query, memory, skips_bad_records, watched);
+    if (ended || ended.error().reason != error_reason::overtaken_by_compaction || has_emitted
+        || attempt == attempts_max)
+      return ended;
+  }
 }
 
 size_t fetch_bytes_beside(const sql::memory_budget& memory) {

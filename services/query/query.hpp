@@ -50,7 +50,7 @@ struct query_summary {
 client::result<query_summary> run_query(record_supply& supply, const planned_query& query,
                                         sql::memory_budget& memory, bool skips_bad_records,
                                         const query_hooks& hooks);
-// The same over a cluster's topics, up to the high watermarks of its start.
+// The same over a cluster's topics, as they are at its start.
 client::result<query_summary> run_query(const client::cluster& cluster, const planned_query& query,
                                         sql::memory_budget& memory, bool skips_bad_records,
                                         const query_hooks& hooks);

@@ -1,11 +1,13 @@
 #include "services/query/topic_reader.hpp"
 
+#include "client/cluster_state.hpp"
+#include "client/worker/reader_position.hpp"
 #include "client/worker/remedy.hpp"
 #include "schema/base/shell_word.hpp"
+#include "schema/error_reasons.hpp"
 #include "services/reports/partition_choice.hpp"
 
 #include <algorithm>
-#include <ranges>
 #include <thread>
 
 namespace pessoa::query {
@@ -14,6 +16,14 @@ namespace {
 
 constexpr std::chrono::milliseconds check_interval{50}, silent_wait_max{1000};
 
+client::scan_options scan_options_for(size_t fetch_bytes) {
+  return {.deleted = client::on_deleted::fail,
+          .compaction = client::on_compaction::read_past,
+          .settings = {{"isolation.level", "read_committed"},
+                       {"fetch.max.bytes", std::to_string(fetch_bytes)},
+                       {"max.partition.fetch.bytes", std::to_string(fetch_bytes / 8)}}};
+}
+
 } // namespace
 
 bool is_temporary(const client::error& why) {
@@ -21,17 +31,42 @@ bool is_temporary(const client::error& why) {
   return why.code == ec::timed_out || why.code == ec::disconnected || why.retriable();
 }
 
+client::result<client::table_cuts> find_cuts(const client::cluster& cluster,
+                                             std::vector<client::topic_info> topics) {
+  return cluster.internals()->wait<client::table_cuts>(
+      [topics = std::move(topics)](client::engine& core) { return client::find_cuts(core, topics); });
+}
+
 client::result<topic_reader> topic_reader::open(const client::cluster& cluster, client::topic_info topic,
                                                 size_t fetch_bytes,
                                                 std::function<void(const std::string&)> say) {
-  PESSOA_TRY(auto scan,
-             client::scan::open(
-                 cluster, {.deleted = client::on_deleted::fail,
-                           .compaction = client::on_compaction::read_past,
-                           .settings = {{"isolation.level", "read_committed"},
-                                        {"fetch.max.bytes", std::to_string(fetch_bytes)},
-                                        {"max.partition.fetch.bytes", std::to_string(fetch_bytes / 8)}}}));
+  PESSOA_TRY(auto scan, client::scan::open(cluster, scan_options_for(fetch_bytes)));
   return topic_reader{cluster, std::move(topic), std::move(scan), std::move(say)};
+}
+
+// Only a leader tells how far it has compacted, so no follower is read.
+client::result<topic_reader> topic_reader::open_at_cut(const client::cluster& cluster,
+                                                       client::topic_info topic, const client::table_cut& cut,
+                                                       size_t fetch_bytes,
+                                                       std::function<void(const std::string&)> say) {
+  auto options = scan_options_for(fetch_bytes);
+  options.compaction = client::on_compaction::fail;
+  options.settings["client.rack"] = "";
+  PESSOA_TRY(auto scan, client::scan::open(cluster, std::move(options)));
+  topic_reader out{cluster, std::move(topic), std::move(scan), std::move(say)};
+  out.is_at_cut_ = true;
+  PESSOA_CHECK(out.note_ends());
+  auto ranges = out.ranges();
+  for (auto& [at, range] : ranges) {
+    const auto end = client::end_in(cut.ends, at.partition);
+    if (end > range.end)
+      return client::with_remedy(ec::leader_not_available,
+                                 to_string(at) + " lacks records that " + out.topic_.owner + " has written",
+                                 "if this lasts, start its owner, which writes them again");
+    range.end = std::max(range.start, end);
+  }
+  PESSOA_CHECK(out.scan_.add(ranges));
+  return out;
 }
 
 client::result<client::topic_info> topic_reader::find_same_topic() const {
@@ -44,25 +79,10 @@ client::result<client::topic_info> topic_reader::find_same_topic() const {
 }
 
 client::result<void> topic_reader::note_ends() {
-  const bool is_first = scan_.ranges().empty();
   PESSOA_TRY(topic_, find_same_topic());
   PESSOA_CHECK(scan_.add_to_end(reports::partitions_of({topic_}), client::on_open_transaction::wait));
-  for (const auto& [at, range] : scan_.ranges())
-    starts_.try_emplace(at, range.start);
   // The scan goes by the name at first, and notices only a later deletion.
-  if (is_first) PESSOA_CHECK(find_same_topic());
-  return {};
-}
-
-client::result<void> topic_reader::check_starts() const {
-  const auto partitions = std::ranges::to<std::vector>(starts_ | std::views::keys);
-  PESSOA_TRY(const auto logs, scan_.source().offsets_of(partitions));
-  for (size_t i = 0; i < logs.size(); ++i)
-    if (logs[i].start > starts_.at(partitions[i]))
-      return client::with_remedy(
-          ec::offset_out_of_range, "topic " + topic_.name + " has lost records that the results still have",
-          "start the query again; if retention has deleted them, first run: "
-              + command_for("topic alter", topic_.name, "-c retention.ms=-1 -c retention.bytes=-1"));
+  PESSOA_CHECK(find_same_topic());
   return {};
 }
 
@@ -74,7 +94,17 @@ client::result<void> topic_reader::limit_to(const client::partition_ranges& limi
 }
 
 client::result<void> topic_reader::read(const record_visitor& visit) {
+  if (is_at_cut_
+      && std::ranges::all_of(ranges(), [this](const auto& each) { return scan_.is_done(each.first); }))
+    PESSOA_CHECK(finish_current_partitions());
   const auto records = scan_.poll(check_interval);
+  if (!records && is_at_cut_ && records.error().reason == error_reason::overtaken_by_compaction)
+    return client::with_remedy(
+        ec::offset_out_of_range,
+        "table " + topic_.name + " was compacted beyond the commit that the query was reading",
+        "start it again; if this recurs, first run: "
+            + command_for("topic alter", topic_.name, "-c min.compaction.lag.ms=600000"),
+        error_reason::overtaken_by_compaction);
   if (!records && records.error().code == ec::offset_out_of_range)
     return client::with_remedy(ec::offset_out_of_range, records.error().message,
                                "records were deleted before the query had read them: start it again");
@@ -83,6 +113,15 @@ client::result<void> topic_reader::read(const record_visitor& visit) {
   if (records->empty() && !is_done()) return explain_wait();
   quiet_since_.reset();
   has_explained_ = has_explained_ && !is_done();
+  return {};
+}
+
+// Compaction has not passed the end of a partition in which the newest cut is still the same. The scan checks the others.
+client::result<void> topic_reader::finish_current_partitions() {
+  PESSOA_TRY(const auto cuts, find_cuts(cluster_, {topic_}));
+  for (const auto& [name, cut] : cuts)
+    for (const auto& [at, range] : client::partition_ranges{ranges()})
+      if (client::end_in(cut.ends, at.partition) <= range.end) scan_.finish(at);
   return {};
 }
 

@@ -59,8 +59,6 @@ private:
         PESSOA_CHECK(each.reader.read([&](const client::received& record) { add(each, record); }));
         PESSOA_CHECK(hooks_.check());
       }
-    for (const auto& each : inputs_)
-      PESSOA_CHECK(each.reader.check_starts());
     PESSOA_CHECK(check_names());
     view_.step(std::chrono::system_clock::now().time_since_epoch() / std::chrono::microseconds{1},
                hooks_.publish);

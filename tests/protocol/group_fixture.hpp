@@ -36,6 +36,8 @@ public:
   [[nodiscard]] int32_t feature_level() const override { return level; }
   [[nodiscard]] leader_epoch epoch_of(const partition_key& /*partition*/) const override { return epoch; }
   [[nodiscard]] bool is_compacted(const std::string& name) const override { return compacted.contains(name); }
+  [[nodiscard]] std::string owner_of(const topic_id& /*id*/) const override { return owner; }
+  std::string owner;
   [[nodiscard]] bool has_due_times(const topic_id& /*id*/) const override { return has_due; }
   [[nodiscard]] bool may_have_lost_records(const partition_key& /*partition*/,
                                            offset /*end*/) const override {

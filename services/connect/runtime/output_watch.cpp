@@ -101,7 +101,7 @@ void output_watch::forget(const std::string& topic) {
   known.is_changed = true;
 }
 
-void output_watch::add_records(std::vector<client::record>& to) {
+void output_watch::add_records(std::vector<client::record>& to, cut_writer& cuts) {
   for (auto& [name, topic] : topics_) {
     if (const auto open = std::exchange(topic.open, nullptr)) {
       const std::lock_guard lock{open->mutex};
@@ -109,6 +109,7 @@ void output_watch::add_records(std::vector<client::record>& to) {
         topic.committed.receipts[partition] = range.last;
         topic.checked_epochs[partition] = range.last.epoch;
         topic.is_changed = true;
+        cuts.note_write({name, partition}, range.last.offset);
       }
     }
     if (std::exchange(topic.is_changed, false))

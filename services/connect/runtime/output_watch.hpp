@@ -3,7 +3,7 @@
 #pragma once
 
 #include "client/worker/write_receipt.hpp"
-#include "services/connect/runtime/context.hpp"
+#include "services/connect/runtime/cut_writer.hpp"
 
 #include <cstdint>
 #include <map>
@@ -33,7 +33,8 @@ public:
   routine<std::vector<loss>> find_losses();
   void forget(const std::string& topic);
   // Adds the records for the state topic that the open transaction must include. Requires: find_losses() has found none.
-  void add_records(std::vector<client::record>& to);
+  // `cuts` learns the writes.
+  void add_records(std::vector<client::record>& to, cut_writer& cuts);
 
 private:
   // The writes of the open transaction. The client's loop adds them.

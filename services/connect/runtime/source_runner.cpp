@@ -116,7 +116,7 @@ result<bool> has_new_request(client::partition_reader& own_positions) {
 struct source_runner::session {
   session(context& of, int32_t number)
       : shared(of), writer(of.cluster, transactional_id(of, number)), output(of, number),
-        claims(of, transactional_id(of, number)), descriptions(of) {}
+        claims(of, transactional_id(of, number)), cuts(of.cluster), descriptions(of) {}
   session(const session&) = delete;
   session& operator=(const session&) = delete;
   ~session() { shared.release(std::move(from)); }
@@ -125,6 +125,7 @@ struct source_runner::session {
   client::transaction_writer writer;
   output_watch output;
   output_claims claims;
+  cut_writer cuts;
   description_publisher descriptions;
   instant output_checked_at{};
   std::shared_ptr<std::unique_ptr<source>> from = std::make_shared<std::unique_ptr<source>>();
@@ -140,12 +141,18 @@ struct source_runner::session {
   std::optional<table_topics> tables;
   std::unique_ptr<key_sweep> sweep;
   std::unique_ptr<row_index> index;
+  bool is_partial = true; // as the last batch has said
   // -- the open transaction ---
   bool has_new_ids = false;
   std::optional<instant> commit_due;
   position_changes positions;
   record_counts counts;
   size_t bytes = 0;
+
+  // Whether the records so far show one commit.
+  [[nodiscard]] bool is_whole() const {
+    return !is_partial && !sweep && !index && !has_own_request(positions);
+  }
 
   [[nodiscard]] client::delivery_callback note_end() const {
     return [end = end](const result<client::delivery>& stored) {
@@ -187,6 +194,7 @@ routine<bool> source_runner::serve_session() {
       if (!caught_up && got->batch.bytes > 0) reading = read(at);
       if (!caught_up) read_due = cluster.now() + empty_read_pause;
       PESSOA_AWAIT_CHECK(take(at, *got));
+      at.is_partial = got->batch.is_partial;
       if (const auto& step = got->batch.sweep; step && step->does != sweep_step::action::mark)
         PESSOA_AWAIT_CHECK(start_sweep(at, *step));
       if (const auto& step = got->batch.index) PESSOA_AWAIT_CHECK(replace_index(at, *step));
@@ -195,9 +203,10 @@ routine<bool> source_runner::serve_session() {
     if (at.sweep) PESSOA_AWAIT_CHECK(advance_sweep(at));
     PESSOA_CO_TRY(bool is_requested, at.own_positions ? has_new_request(*at.own_positions) : false);
     is_requested = is_requested || has_own_request(at.positions);
+    PESSOA_AWAIT_CHECK(follow_cuts(at));
     if (at.commit_due
-        && (closing() || is_requested || caught_up || cluster.now() >= *at.commit_due
-            || at.bytes >= commit_bytes))
+        && (closing() || is_requested || caught_up || (at.is_whole() && at.cuts.is_overdue())
+            || cluster.now() >= *at.commit_due || at.bytes >= commit_bytes))
       PESSOA_AWAIT_CHECK(commit(at));
     if (is_requested && !closing()) co_return true;
     if (!at.commit_due && !closing() && cluster.now() >= at.output_checked_at + output_check_interval)
@@ -242,8 +251,7 @@ routine<void> source_runner::open(session& at) {
 
 // A deposed leader could tell an old high watermark. The offset of a write cannot be old.
 routine<int64_t> source_runner::find_end(session& at) {
-  PESSOA_AWAIT_CHECK(at.writer.begin());
-  at.commit_due = context_.cluster.now();
+  PESSOA_AWAIT_CHECK(begin(at));
   PESSOA_AWAIT_CHECK(commit(at));
   co_return at.end->load();
 }
@@ -360,10 +368,7 @@ routine<void> source_runner::take(session& at, read_batch& read) {
     at.index->compare(batch.records[i]);
   std::erase_if(batch.records, [](const source_record& each) { return each.only_marks; });
   if (batch.records.empty() && batch.positions.empty() && at.positions.empty()) co_return result<void>{};
-  if (!at.commit_due) {
-    PESSOA_AWAIT_CHECK(at.writer.begin());
-    at.commit_due = context_.cluster.now() + context_.options.commit_interval;
-  }
+  PESSOA_AWAIT_CHECK(begin(at));
   PESSOA_AWAIT(const auto appended, append_all(at, batch));
   if (!appended) {
     // Readers of the records that were sent need not wait for the transaction's timeout.
@@ -374,6 +379,27 @@ routine<void> source_runner::take(session& at, read_batch& read) {
     at.positions.insert_or_assign(key, std::move(value));
   at.counts.filtered += read.filtered;
   at.bytes += batch.bytes;
+  co_return result<void>{};
+}
+
+// A cut may be due without any record: at the start, after a claim, and at the end of a snapshot.
+routine<void> source_runner::follow_cuts(session& at) {
+  for (const auto& topic : at.topics)
+    if (!at.cuts.has(topic) && at.claims.owns(topic)) PESSOA_AWAIT_CHECK(add_to_cuts(at, topic));
+  if (at.cuts.has_changes(at.is_whole())) PESSOA_AWAIT_CHECK(begin(at));
+  co_return result<void>{};
+}
+
+// Several tasks have no moment in common.
+routine<void> source_runner::add_to_cuts(session& at, std::string topic) {
+  if (context_.of().tasks == 1) PESSOA_AWAIT_CHECK(at.cuts.add(topic));
+  co_return result<void>{};
+}
+
+routine<void> source_runner::begin(session& at) {
+  if (at.commit_due) co_return result<void>{};
+  PESSOA_AWAIT_CHECK(at.writer.begin());
+  at.commit_due = context_.cluster.now() + context_.options.commit_interval;
   co_return result<void>{};
 }
 
@@ -501,6 +527,7 @@ routine<void> source_runner::ensure_topic_for(session& at, const source_batch& b
         joined("topic ", name, " has fewer partitions than the source: ", partitions, " of ", needed),
         command_for("topic alter", name, "--partitions", needed));
   if (is_compacted(found.topic.info)) at.compacted_topics.insert(name);
+  if (is_owner) PESSOA_AWAIT_CHECK(add_to_cuts(at, name));
   at.topics.insert(name);
   co_return result<void>{};
 }
@@ -567,7 +594,7 @@ routine<void> source_runner::commit(session& at) {
     co_return checked;
   }
   std::vector<client::record> records;
-  at.output.add_records(records);
+  at.output.add_records(records, at.cuts);
   for (const auto& [key, value] : at.positions)
     records.push_back(position_record(number_, key, value));
   if (std::exchange(at.has_new_ids, false))
@@ -579,7 +606,9 @@ routine<void> source_runner::commit(session& at) {
     if (taken) ++next;
     if (!taken) PESSOA_AWAIT_CHECK(context_.cluster.yield(client::buffer_pause));
   }
-  PESSOA_AWAIT_CHECK(at.writer.commit(ownership(*at.end)));
+  auto offsets = ownership(*at.end);
+  at.cuts.add_offsets(at.is_whole(), offsets.positions);
+  PESSOA_AWAIT_CHECK(at.writer.commit(offsets));
   confirm(at, std::exchange(at.positions, {}));
   if (is_open_) attempts_.succeeded();
   context_.count(std::exchange(at.counts, {}));

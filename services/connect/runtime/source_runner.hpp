@@ -31,6 +31,9 @@ private:
   routine<int64_t> find_end(session& at);
   pending<read_batch> read(const session& at);
   routine<void> take(session& at, read_batch& read);
+  routine<void> follow_cuts(session& at);
+  routine<void> add_to_cuts(session& at, std::string topic);
+  routine<void> begin(session& at);
   routine<void> replace_index(session& at, const index_step& step);
   routine<void> advance_index(session& at);
   routine<void> start_sweep(session& at, const sweep_step& step);

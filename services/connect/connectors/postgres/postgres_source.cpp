@@ -117,10 +117,8 @@ public:
     position_.timeline = at_->log.timeline;
     if (at_->needs_new_slot) return replace_slot();
     if (const auto& slot = at_->slot; slot && position_.in != phase::streaming) resume_snapshot(*slot);
-    const bool has_needs =
-        std::ranges::any_of(tables(), [](const captured_table& table) { return bool{table.need}; });
-    return is_claimed_ && position_.in == phase::claimed && has_needs ? skip_first_snapshot()
-                                                                      : result<void>{};
+    return is_claimed_ && position_.in == phase::claimed && has_needs() ? skip_first_snapshot()
+                                                                        : result<void>{};
   }
 
   result<source_batch> read(size_t bytes, std::chrono::milliseconds wait) override {
@@ -135,6 +133,8 @@ public:
     at_->tables.save(batch.positions, of_.scope.describes_tables);
     if (auto now = position_.encode(); now != saved_position_)
       batch.positions[log_position_key] = saved_position_ = std::move(now);
+    batch.is_partial =
+        position_.in != phase::streaming || position_.at.changes > 0 || snapshot_ || has_needs();
     std::ranges::move(std::exchange(next_.warnings, {}), std::back_inserter(batch.warnings));
     return batch;
   }
@@ -171,6 +171,9 @@ public:
 
 private:
   std::vector<captured_table>& tables() { return at_->tables.all(); }
+  bool has_needs() {
+    return std::ranges::any_of(tables(), [](const captured_table& table) { return bool{table.need}; });
+  }
 
   // -- opening ---
 

@@ -107,6 +107,9 @@ struct source_batch {
   std::optional<index_step> index = {};
   std::map<std::string, std::string> unsplittable =
       {}; // those of `topics` that must have one partition, and why
+  // Of a source that takes snapshots: after this batch its topics have only a part of a transaction or of a snapshot. Queries
+  // go on seeing the state before it.
+  bool is_partial = false;
 
   void add(source_record added);
 };
