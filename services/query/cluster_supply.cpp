@@ -15,7 +15,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr auto cut_wait_max = 10s, silent_wait_max = 1s;
+constexpr auto cut_wait_max = 10s, silent_cut_wait_max = 1s;
 constexpr auto cut_poll_interval = 100ms;
 
 // An open transaction may still write the rows that its records refer to.
@@ -94,7 +94,7 @@ client::result<void> cluster_supply::await_cuts(const std::string& owner, const 
     auto opened = open_at_cuts(owner);
     const auto waited = std::chrono::steady_clock::now() - began;
     if (opened || opened.error().code != ec::leader_not_available || waited >= cut_wait_max) return opened;
-    if (waited >= silent_wait_max && !std::exchange(has_said, true))
+    if (waited >= silent_cut_wait_max && !std::exchange(has_said, true))
       say_("waiting: " + opened.error().message);
     PESSOA_CHECK(check());
   }
