@@ -155,8 +155,11 @@ pessoa_library(pessoa_sim_world PRECOMPILED pessoa_actor_headers
     workload/table_application.cpp
     workload/table_input.cpp
     workload/table_worker.cpp
+    workload/hosted_connectors.cpp
+    workload/memory_bank.cpp
+    workload/view_application.cpp
     check/bucket_checks_of_offsets.cpp
-  LINK pessoa_sim_core pessoa_sim_storage pessoa_sim_disk pessoa_node pessoa_streams pessoa_connect_runtime pessoa_client)
+  LINK pessoa_sim_core pessoa_sim_storage pessoa_sim_disk pessoa_node pessoa_streams pessoa_connect_runtime pessoa_view pessoa_client)
 target_compile_definitions(pessoa_sim_world PRIVATE PESSOA_PROBES) # it has probes of its own
 
 # The command that `pessoa simulate` runs, built beside it. Scenarios are built in.
@@ -200,7 +203,7 @@ add_library(pessoa_sim_main OBJECT command/main.cpp command/memory.cpp)
 target_link_libraries(pessoa_sim_main PUBLIC pessoa_sim_command PRIVATE CLI11::CLI11)
 
 # The planted libraries come whole and first, so that none of the product's objects is taken in their place.
-set(planted persistence protocol actors routing client client_worker streams connect_runtime kafka sim_core)
+set(planted persistence protocol actors routing client client_worker streams connect_runtime view kafka sim_core)
 list(TRANSFORM planted REPLACE "(.+)" "pessoa_\\1_planted")
 get_property(copied GLOBAL PROPERTY PESSOA_PLANTED_SOURCES)
 list(REMOVE_ITEM PESSOA_PLANT_PATHS ${copied})

@@ -7,6 +7,7 @@
 #include "client/rpc/table_passes.hpp"
 #include "client/rpc/transaction_calls.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/topic_config.hpp"
 
 namespace pessoa::client {
 
@@ -41,6 +42,16 @@ routine<int64_t> read_pass(cluster_access& cluster, topic_id topic, table_pass p
 }
 
 } // namespace
+
+bool has_retention(const topic_info& topic) {
+  topic_config config;
+  for (const auto* key : {"cleanup.policy", "retention.ms", "retention.bytes"})
+    if (const auto given = topic.config.find(key); given != topic.config.end())
+      static_cast<void>(config.set(given->first, given->second)); // the node has checked it
+  const bool removes =
+      config.cleanup == cleanup_policy::remove || config.cleanup == cleanup_policy::compact_and_remove;
+  return removes && (config.retention_ms >= 0 || config.retention_bytes >= 0);
+}
 
 pending<known_topic> find_topic(cluster_access& cluster, const std::string& name) {
   return cluster.call<known_topic>([name](engine& core) {

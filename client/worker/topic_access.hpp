@@ -8,6 +8,9 @@
 
 namespace pessoa::client {
 
+// Whether retention can delete records of the topic.
+bool has_retention(const topic_info& topic);
+
 // Asks for the topic now, and keeps its metadata up to date.
 pending<known_topic> find_topic(cluster_access& cluster, const std::string& name);
 

@@ -27,6 +27,7 @@ pessoa_library(pessoa_connect_runtime PLANTED
     runtime/output_watch.cpp
     runtime/lost_input.cpp
     runtime/replaced_input.cpp
+    runtime/replacement_watch.cpp
   LINK pessoa_connect_state)
 pessoa_has_coroutines(pessoa_connect_runtime pessoa_connect_runtime_planted)
 

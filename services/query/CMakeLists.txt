@@ -7,7 +7,6 @@ pessoa_library(pessoa_query PRECOMPILED pessoa_cli_headers
     topic_reader.cpp
     look_ahead.cpp
     name_check.cpp
-    view_follower.cpp
   LINK pessoa_reports pessoa_schemas pessoa_sql)
 
 # Continuous queries. A library of its own, so that the console does not link them.

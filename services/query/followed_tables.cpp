@@ -1,6 +1,7 @@
 #include "services/query/followed_tables.hpp"
 
 #include "client/scan.hpp"
+#include "client/worker/topic_access.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/shell_word.hpp"
 #include "schema/row_headers.hpp"
@@ -24,12 +25,6 @@ std::string setting_of(const client::topic_info& topic, const char* name, const 
 
 bool can_lose_records(const client::topic_info& topic) {
   return setting_of(topic, "cleanup.policy", "delete").find("delete") != std::string::npos;
-}
-
-bool has_retention(const client::topic_info& topic) {
-  return can_lose_records(topic)
-         && (setting_of(topic, "retention.ms", "") != "-1"
-             || setting_of(topic, "retention.bytes", "-1") != "-1");
 }
 
 // A table holds no rows that fail its own conditions, and a left join with a test for NULL asks for the misses.
@@ -60,7 +55,7 @@ client::result<std::unique_ptr<followed_tables>> followed_tables::start(const cl
                                                  make_part_decoder(self->decoding_));
     if (given.reports_changes) {
       rows->report_changes([self, i](const std::string& key) { self->note_change(i, key); });
-      if (has_retention(topics[i]))
+      if (client::has_retention(topics[i]))
         self->note_warning(joined("retention can delete rows of the joined table ", topics[i].name,
                                   ", and a running query does not notice that; to keep them: ",
                                   command_for("topic alter", topics[i].name, "-c cleanup.policy=compact")));
@@ -69,7 +64,7 @@ client::result<std::unique_ptr<followed_tables>> followed_tables::start(const cl
                              .rows = std::move(rows),
                              .source = i,
                              .watches_starts = given.reports_changes && can_lose_records(topics[i])
-                                               && !has_retention(topics[i])});
+                                               && !client::has_retention(topics[i])});
   }
   self->thread_ = std::jthread{[self](const std::stop_token& stop) { self->follow(stop); }};
   return out;

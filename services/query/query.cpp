@@ -233,8 +233,11 @@ client::result<void> add_description(const client::cluster& cluster, const std::
 client::result<planned_query> plan_query(const client::cluster& cluster, sql::statement parsed,
                                          const query_setup& setup) {
   planned_query out{{}, {}, setup.decoding};
-  sql::plan_options options{
-      .zone = setup.zone, .rules = setup.rules, .wording = setup.wording, .rows_max = setup.rows_max};
+  sql::plan_options options{.zone = setup.zone,
+                            .rules = setup.rules,
+                            .wording = setup.wording,
+                            .rows_max = setup.rows_max,
+                            .is_view = setup.is_view};
   std::map<std::string, client::topic_info> topics;
   for (const auto& name : sql::topics_of(parsed)) {
     PESSOA_TRY(auto topic, find_source_topic(cluster, name));

@@ -25,6 +25,7 @@ struct query_setup {
   // Waits after an outage of the registry, and returns whether to try again. Empty: an outage is an error.
   std::function<bool(const client::error&)> on_registry_outage = {};
   std::optional<uint64_t> rows_max = {}; // of a query that ends, as a further LIMIT
+  bool is_view = false;                  // of an INSERT
 };
 
 // Errors also: unknown_topic; invalid_argument for a statement outside the subset.

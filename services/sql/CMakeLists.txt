@@ -30,6 +30,7 @@ pessoa_library(pessoa_sql
     planner/tree_compiler.cpp
     planner/tree_expressions.cpp
     planner/tree_planner.cpp
+    planner/view_description.cpp
     planner/windows.cpp
     operators/changing_grouping.cpp
     operators/clock_filter.cpp

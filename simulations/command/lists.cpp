@@ -42,6 +42,7 @@
 #include "simulations/workload/timed_jobs.hpp"
 #include "simulations/workload/topic_rivals.hpp"
 #include "simulations/workload/transaction_history.hpp"
+#include "simulations/workload/view_application.hpp"
 
 namespace pessoa::sim {
 
@@ -114,6 +115,8 @@ const named_list& checkers() {
         {output_check, output_check_about},
         {memory_systems::exact, memory_systems::exact_about},
         {connect_application::complete, connect_application::complete_about},
+        {view_application::exact, view_application::exact_about},
+        {view_application::complete, view_application::complete_about},
         {table_checks::committed, table_checks::committed_about},
         {table_checks::match, table_checks::match_about},
         {group_churn::settles, group_churn::settles_about},

@@ -51,6 +51,7 @@ clients::clients(world& of, history& past, const scenario& what, knobs& drawn)
     connectors_.emplace(world_, worker_settings, what_.connect_workers, what_.partitions);
     to_create_.push_back(connect_application::topic());
   }
+  if (what_.view_workers > 0) views_.emplace(world_, worker_settings, what_.view_workers, what_.partitions);
   if (what_.stream_workers > 0) {
     streams_.emplace(world_, worker_settings, what_.stream_workers, what_.partitions);
     std::ranges::copy(stream_application::topics(), std::back_inserter(to_create_));
@@ -323,6 +324,7 @@ void clients::work() {
   if (streams_) streams_->start();
   if (tables_) tables_->start();
   if (connectors_) connectors_->start();
+  if (views_) views_->start();
   const auto add_key_client = [this](const std::string& name, auto settings) -> client_process& {
     return add(name, std::move(settings));
   };
@@ -411,6 +413,7 @@ void clients::stop() {
   if (streams_) streams_->stop();
   if (tables_) tables_->stop();
   if (connectors_) connectors_->stop();
+  if (views_) views_->stop();
   if (queue_) queue_->stop();
   if (accounts_) accounts_->stop();
   if (leases_) leases_->stop();
@@ -425,6 +428,7 @@ std::optional<std::string> clients::open() const {
   if (auto application = streams_ ? streams_->open() : std::nullopt) return application;
   if (auto query = tables_ ? tables_->open() : std::nullopt) return query;
   if (auto moving = connectors_ ? connectors_->open() : std::nullopt) return moving;
+  if (auto lagging = views_ ? views_->open() : std::nullopt) return lagging;
   if (auto undrained = queue_ ? queue_->open() : std::nullopt) return undrained;
   if (auto unread = accounts_ ? accounts_->open() : std::nullopt) return unread;
   if (auto unanswered = leases_ ? leases_->open() : std::nullopt) return unanswered;
@@ -449,6 +453,7 @@ void clients::end() {
   if (streams_) streams_->end();
   if (tables_) tables_->end();
   if (connectors_) connectors_->end();
+  if (views_) views_->end();
   for (auto& one : compacted_)
     one->end();
   if (eraser_) eraser_->end();

@@ -23,6 +23,7 @@
 #include "simulations/workload/timed_jobs.hpp"
 #include "simulations/workload/topic_rivals.hpp"
 #include "simulations/workload/transaction_clients.hpp"
+#include "simulations/workload/view_application.hpp"
 #include "simulations/workload/writer.hpp"
 
 #include <functional>
@@ -67,7 +68,8 @@ public:
   [[nodiscard]] uint64_t committed_records() const {
     return (transactions_ ? transactions_->committed_records() : 0)
            + (streams_ ? streams_->committed_records() : 0) + (tables_ ? tables_->committed_records() : 0)
-           + (connectors_ ? connectors_->committed_records() : 0) + own_records_;
+           + (connectors_ ? connectors_->committed_records() : 0) + (views_ ? views_->checked_cuts() : 0)
+           + own_records_;
   }
   // All clients have gone.
   void end();
@@ -114,6 +116,7 @@ private:
   std::optional<stream_application> streams_;
   std::optional<table_application> tables_;
   std::optional<connect_application> connectors_;
+  std::optional<view_application> views_;
   std::optional<queue_clients> queue_;
   std::optional<key_clients> accounts_;
   std::optional<lease_clients> leases_;

@@ -353,7 +353,8 @@ world_time run::busy_after_clients() {
       && std::ranges::any_of(world_.nodes(), is_sleepy))
     return dispatcher_life;
   const bool has_transactions =
-      what_.has_transactions() || what_.stream_workers + what_.table_workers + what_.connect_workers > 0;
+      what_.has_transactions()
+      || what_.stream_workers + what_.table_workers + what_.connect_workers + what_.view_workers > 0;
   return has_transactions ? transaction_clients::open_max : 0;
 }
 

@@ -292,6 +292,7 @@ const std::vector<client_count>& client_counts() {
       {"backups", &scenario::backups, 1},
       {"kafka_old_transactors", &scenario::kafka_old_transactors, 20},
       {"kafka_transactors", &scenario::kafka_transactors, 20},
+      {"view_workers", &scenario::view_workers, 20},
       {"connect_workers", &scenario::connect_workers, 20},
       {"table_workers", &scenario::table_workers, 20},
       {"stream_workers", &scenario::stream_workers, 20},

@@ -82,12 +82,13 @@ struct scenario {
   int32_t stream_workers = 0;  // of one application, with topics of its own
   int32_t table_workers = 0;   // of one continuous query over tables, likewise
   int32_t connect_workers = 0; // each with a source and two sinks
-  int32_t queue_workers = 0;   // of one queue, with a topic and a writer of its own
-  int32_t key_clients = 0;     // of a topic with index.keys, beside two other writers
-  int32_t lease_clients = 0;   // of a topic with index.keys and a short retention
-  int32_t timed_workers = 0;   // of a topic with index.due, and its writer
-  int32_t slow_readers = 0;    // a group and a queue, each with a compacted topic and its writer
-  int32_t erasers = 0;         // a client with two tables, whose replaced values it searches for on the disks
+  int32_t view_workers = 0;
+  int32_t queue_workers = 0; // of one queue, with a topic and a writer of its own
+  int32_t key_clients = 0;   // of a topic with index.keys, beside two other writers
+  int32_t lease_clients = 0; // of a topic with index.keys and a short retention
+  int32_t timed_workers = 0; // of a topic with index.due, and its writer
+  int32_t slow_readers = 0;  // a group and a queue, each with a compacted topic and its writer
+  int32_t erasers = 0;       // a client with two tables, whose replaced values it searches for on the disks
   // Data directories that are driven alone, one after the other; then there is nothing else of all this.
   int64_t directories = 0, first_directory = 0;
   bool final_crash = true;                                        // before the last look

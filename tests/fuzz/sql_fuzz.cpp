@@ -65,7 +65,7 @@ void run_to_end(const sql::plan& of, const std::vector<std::string>& lines) {
 
 void run_view(const sql::plan& of, const std::vector<std::string>& lines) {
   sql::memory_budget memory{memory_bytes, "or raise it"};
-  sql::view view{of, memory, make_hooks(), true};
+  sql::view view{of, memory, make_hooks(), true, {}};
   for (size_t i = 1; i < lines.size(); ++i) {
     for (size_t source = 0; source < of.sources.size(); ++source)
       add_line(view.scan(source), lines, i);

@@ -73,14 +73,13 @@ class Views(SqlWorld):
         self.put("t", [("2", {"n": 2})])
         self.await_results(view, {"{}": {"total": 3}})
 
-    def test_it_stops_when_its_rows_are_truncated(self):
+    def test_it_begins_anew_when_its_rows_are_truncated(self):
         self.table("t", [("1", {"n": 1})])
         view = self.follow("SELECT sum(n) AS total FROM t")
         self.await_results(view, {"{}": {"total": 1}})
         self.ok("topic", "truncate", "t", "--yes")
         self.put("t", [("2", {"n": 100})])
-        self.assertNotEqual(view.process.wait(PATIENCE), 0)
-        self.assertIn("has lost records", view.log())
+        self.await_results(view, {"{}": {"total": 100}})
         self.assertNotIn("101", view.log())
 
     def test_it_checks_its_names_at_the_first_record(self):
@@ -91,14 +90,13 @@ class Views(SqlWorld):
         self.assertEqual(view.process.wait(PATIENCE), 1)
         self.assertIn("but some have amount", view.log())
 
-    def test_it_stops_at_an_unknown_name_at_its_memory_and_at_a_replaced_topic(self):
+    def test_it_stops_at_an_unknown_name_at_its_memory_and_at_a_deleted_topic(self):
         self.table("t", [(str(i), {"id": i}) for i in range(20_000)])
         self.fails(1, "no record of t has the member price", "sql", "--follow", "SELECT sum(price) FROM t")
         self.fails(1, "more than 1 MiB of memory", "sql", "--follow", "--memory", "1MiB", "SELECT DISTINCT id FROM t")
         view = self.follow("SELECT count(*) AS n FROM t")
         self.await_results(view, {"{}": {"n": 20_000}})
         self.ok("topic", "delete", "t", "--yes")
-        self.table("t")
         self.assertEqual(view.process.wait(PATIENCE), 4)
 
 

@@ -45,7 +45,7 @@ operator_hooks quiet_hooks() {
 class running_view {
 public:
   explicit running_view(std::shared_ptr<const plan> of, bool skips_failures = false)
-      : plan_(std::move(of)), view_(*plan_, memory_, quiet_hooks(), skips_failures) {}
+      : plan_(std::move(of)), view_(*plan_, memory_, quiet_hooks(), skips_failures, {}) {}
   explicit running_view(const std::string& select) : running_view(must_plan(select, std::nullopt)) {}
 
   void put(const std::string& topic, const std::string& key, std::optional<std::string_view> json) {

@@ -151,8 +151,9 @@ pessoa_library(pessoa_cli_sql PRECOMPILED pessoa_cli_headers
     sql/continuous.cpp
     sql/earlier_results.cpp
     sql/result_printer.cpp
+    sql/stored_view.cpp
     sql/view_preview.cpp
-  LINK pessoa_cli_streams pessoa_query)
+  LINK pessoa_cli_streams pessoa_query pessoa_view pessoa_connect_command)
 add_executable(pessoa-streams streams/main.cpp)
 target_link_libraries(pessoa-streams PRIVATE -Wl,--as-needed pessoa_cli_sql)
 set_target_properties(pessoa-streams PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})

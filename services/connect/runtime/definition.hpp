@@ -18,6 +18,8 @@ using repeat_filter =
     std::function<result<bool>(const client::received&, const record_predicate& is_appended)>;
 using repeat_filter_maker = std::function<repeat_filter(const client::cluster&)>;
 
+inline constexpr std::string_view view_type = "source view";
+
 struct definition {
   std::string name;
   std::string type;                       // "source postgres"
@@ -38,9 +40,13 @@ struct definition {
   bool changes_keys = false;
   bool is_staged = false; // a staged_sink, whose `topics` may have patterns
   bool is_shared = false; // a source that declines to own its tables
+  // Of a view: works on its cache while the worker has no task. True: that has caught up. Runs on the connector's thread.
+  std::function<result<bool>()> stand_by = {};
 
   [[nodiscard]] bool is_source() const { return make_source != nullptr; }
-  [[nodiscard]] std::string as_owner() const { return "source " + name; }
+  // A source that compares its results with its topic at each opening, and so mends whatever that has lost.
+  [[nodiscard]] bool is_view() const { return type == view_type; }
+  [[nodiscard]] std::string as_owner() const { return (is_view() ? "query " : "source ") + name; }
 };
 
 // Also the name of its group.

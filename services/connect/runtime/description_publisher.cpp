@@ -57,7 +57,9 @@ routine<void> description_publisher::make_offer(const std::string& topic, offer&
 
 // Returns a warning.
 routine<std::string> description_publisher::send(const std::string& topic, std::string json) {
-  const client::published_columns columns{"connector " + context_.of().name, std::move(json)};
+  const auto& of = context_.of();
+  const client::published_columns columns{of.is_view() ? of.as_owner() : "connector " + of.name,
+                                          std::move(json)};
   PESSOA_AWAIT(auto offered, client::offer_columns(context_.cluster, topic, columns));
   if (offered || !client::is_permanent(offered.error())) co_return offered;
   co_return joined("the columns of topic ", topic,

@@ -43,9 +43,11 @@ routine<output_claims::standing> output_claims::claim(client::known_topic topic,
   if (of.type == "source postgres")
     is_own = [&of, was_written](const auto& record) { return is_own_row(record, of.name, was_written); };
   PESSOA_AWAIT(auto claimed, client::claim_topic(context_.cluster, topic, claimant_, is_own));
+  if (claimed && !*claimed && of.is_view())
+    co_return blocked("a view owns its output, which needs release 0.7 on all nodes", "upgrade all nodes");
   if (claimed) co_return *claimed ? standing::owned : standing::awaits_upgrade;
   auto why = claimed.error();
-  if (why.reason == error_reason::foreign_records)
+  if (why.reason == error_reason::foreign_records && !of.is_view())
     why.hint = "set shared = true to write beside them, or " + why.hint;
   if (why.code == ec::topic_denied)
     why.hint = "give this user that right; or, to take the topic as it is, run: "

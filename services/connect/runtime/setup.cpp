@@ -130,7 +130,8 @@ result<void> check_state_topic(const client::topic_info& topic, const stored_sta
   if (topic.mirror && topic.restoring)
     return blocked("topic " + topic.name + " is a mirror that is not promoted yet",
                    "run the connector on the source until 'pessoa mirror promote'");
-  const auto start_over = "choose another name, or start over with: " + reset_command(of.name);
+  const auto start_over = of.is_view() ? "choose another --name"
+                                       : "choose another name, or start over with: " + reset_command(of.name);
   if (!stored.type.empty() && stored.type != of.type)
     return blocked("connector " + of.name + " was a " + stored.type + ", and is now a " + of.type,
                    start_over);
@@ -216,7 +217,8 @@ routine<stored_state> register_connector(context& shared) {
   if (of.selection && !stored.type.empty() && stored.rules < rules_for_whole_quotients)
     of.selection->keep_former_results();
   const auto same = check_same_settings(stored, of);
-  if (!same) {
+  if (!same && of.is_view()) shared.options.log("this statement replaces the former one");
+  if (!same && !of.is_view()) {
     PESSOA_AWAIT(const auto group, cluster.call<client::group_description>(
                                        [name](client::engine& core) { return describe_group(core, name); }));
     if (!group && group.error().code != ec::not_found) co_return group.error();

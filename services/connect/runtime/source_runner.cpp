@@ -6,6 +6,7 @@
 #include "schema/id_headers.hpp"
 #include "services/connect/runtime/description_publisher.hpp"
 #include "services/connect/runtime/key_sweep.hpp"
+#include "services/connect/runtime/obstructed_source.hpp"
 #include "services/connect/runtime/output_claims.hpp"
 #include "services/connect/runtime/output_watch.hpp"
 #include "services/connect/runtime/restored_topics.hpp"
@@ -21,6 +22,7 @@ namespace {
 
 constexpr duration empty_read_pause = std::chrono::milliseconds{5};
 constexpr duration output_check_interval = std::chrono::seconds{1};
+constexpr duration publication_time_max = std::chrono::seconds{3};
 constexpr size_t warnings_remembered = 1000;
 
 void rewrite_part(client::record& record, bool is_key, std::optional<std::string> bytes) {
@@ -141,6 +143,7 @@ struct source_runner::session {
   std::optional<table_topics> tables;
   std::unique_ptr<key_sweep> sweep;
   std::unique_ptr<row_index> index;
+  std::optional<error> obstacle;
   bool is_partial = true; // as the last batch has said
   // -- the open transaction ---
   bool has_new_ids = false;
@@ -195,6 +198,7 @@ routine<bool> source_runner::serve_session() {
       if (!caught_up) read_due = cluster.now() + empty_read_pause;
       PESSOA_AWAIT_CHECK(take(at, *got));
       at.is_partial = got->batch.is_partial;
+      note_obstacle(at, got->obstacle);
       if (const auto& step = got->batch.sweep; step && step->does != sweep_step::action::mark)
         PESSOA_AWAIT_CHECK(start_sweep(at, *step));
       if (const auto& step = got->batch.index) PESSOA_AWAIT_CHECK(replace_index(at, *step));
@@ -206,7 +210,7 @@ routine<bool> source_runner::serve_session() {
     PESSOA_AWAIT_CHECK(follow_cuts(at));
     if (at.commit_due
         && (closing() || is_requested || caught_up || (at.is_whole() && at.cuts.is_overdue())
-            || cluster.now() >= *at.commit_due || at.bytes >= commit_bytes))
+            || cluster.now() >= commit_time(at) || at.bytes >= commit_bytes))
       PESSOA_AWAIT_CHECK(commit(at));
     if (is_requested && !closing()) co_return true;
     if (!at.commit_due && !closing() && cluster.now() >= at.output_checked_at + output_check_interval)
@@ -214,13 +218,24 @@ routine<bool> source_runner::serve_session() {
     if (!closing() && at.descriptions.is_refresh_due()) PESSOA_AWAIT_CHECK(at.descriptions.refresh());
     if (!at.commit_due && !at.sweep && !at.index && !closing() && at.claims.is_refresh_due())
       PESSOA_AWAIT_CHECK(at.claims.refresh());
-    if (caught_up) attempts_.succeeded();
+    if (caught_up && !at.obstacle) attempts_.succeeded();
     attempts_.status.caught_up = caught_up || (attempts_.status.caught_up && options.ends_when_caught_up);
     if (closing() && !at.commit_due) co_return false;
     const auto read_at = !reading ? read_due : reading->poll() ? cluster.now() : instant::max();
-    PESSOA_AWAIT_CHECK(
-        cluster.yield(std::min(read_at, at.commit_due.value_or(instant::max())) - cluster.now()));
+    PESSOA_AWAIT_CHECK(cluster.yield(std::min(read_at, commit_time(at)) - cluster.now()));
   }
+}
+
+// The results of a view's step are one transaction, where they fit.
+instant source_runner::commit_time(const session& at) const {
+  if (!at.commit_due) return instant::max();
+  const bool awaits_rest = context_.of().is_view() && at.is_partial && at.bytes > 0;
+  return *at.commit_due + (awaits_rest ? publication_time_max : duration::zero());
+}
+
+void source_runner::note_obstacle(session& at, std::optional<error> found) {
+  if (found && (!at.obstacle || at.obstacle->message != found->message)) attempts_.failed(*found);
+  at.obstacle = std::move(found);
 }
 
 // -- opening ---
@@ -262,6 +277,7 @@ routine<positions> source_runner::read_positions(session& at, int64_t end) {
   PESSOA_AWAIT_CHECK(read_up_to(context_.cluster, context_.state_topic, number_, end, apply));
   at.had_positions = !stored.positions.empty();
   at.had_no_ids = at.had_positions && stored.written_ids.empty();
+  if (context_.of().is_view()) co_return std::move(stored.positions);
   if (has_restored_ids(stored, context_.state_topic.info))
     for (const auto& written : stored.written_ids)
       PESSOA_AWAIT_CHECK(check_unchanged_topic(at, written.first, written.second));
@@ -333,6 +349,8 @@ pending<source_runner::read_batch> source_runner::read(const session& at) {
     if (out.batch.bytes == 0) out.batch.bytes = out.batch.records.size() * sizeof(source_record);
     if (auto* describing = dynamic_cast<describing_source*>(from->get()))
       out.descriptions = describing->take_descriptions();
+    if (const auto* obstructed = dynamic_cast<obstructed_source*>(from->get()))
+      out.obstacle = obstructed->obstacle();
     if (of->selection) {
       PESSOA_TRY(out.filtered,
                  select_batch(*of, (*from)->takes_snapshots(), out.descriptions, out.batch, now.value()));
@@ -485,7 +503,8 @@ routine<void> source_runner::ensure_topic_for(session& at, const source_batch& b
                       "choose another topic, or make it writable with 'pessoa mirror promote'");
   const bool was_written = at.had_no_ids || at.written_ids[name] == info.id
                            || (info.restore_source != 0 && !at.written_ids[name].empty());
-  PESSOA_AWAIT_TRY(const bool is_owner, at.claims.settle(found.topic, at.tables.has_value(), was_written));
+  PESSOA_AWAIT_TRY(const bool is_owner,
+                   at.claims.settle(found.topic, at.tables || context_.of().is_view(), was_written));
   if (at.tables && !found.created && at.written_ids[name] != info.id) {
     std::set<std::string> writers;
     PESSOA_AWAIT(const auto read, find_writers(context_, found.topic, writers));
@@ -515,6 +534,7 @@ routine<void> source_runner::ensure_topic_for(session& at, const source_batch& b
       && (at.tables ? at.tables->partitions_used(name) > 1 : partitions > 1))
     co_return needs_one_partition(name, unsplittable->second, true);
   if (partitions > static_cast<size_t>(needed)) at.wider_topics.insert(name);
+  if (context_.of().is_view()) at.written_ids[name] = info.id;
   if (at.written_ids[name] != info.id) {
     const source_history history{context_.state_topic.info, at.written_ids[name], at.had_positions};
     PESSOA_CO_TRY(const auto warning, check_written_topic(context_.of().name, history, info));
@@ -522,7 +542,7 @@ routine<void> source_runner::ensure_topic_for(session& at, const source_batch& b
     at.written_ids[name] = info.id;
     at.has_new_ids = true;
   }
-  if (partitions < static_cast<size_t>(needed))
+  if (partitions < static_cast<size_t>(needed) && !context_.of().is_view())
     co_return blocked(
         joined("topic ", name, " has fewer partitions than the source: ", partitions, " of ", needed),
         command_for("topic alter", name, "--partitions", needed));
@@ -570,7 +590,9 @@ result<bool> source_runner::append(session& at, const source_batch& batch, const
     if (taken || taken.error().code != ec::message_too_large) return taken;
     reason = "it is too large for topic " + next.topic + " (max.message.bytes): " + taken.error().message;
   }
-  const auto origin = joined(batch.origin.empty() ? "place" : batch.origin, ' ', next.place);
+  const auto origin = context_.of().is_view()
+                          ? batch.origin
+                          : joined(batch.origin.empty() ? "place" : batch.origin, ' ', next.place);
   const auto policy = context_.of().on_bad_record;
   stopped_at_bad_record_ = policy == bad_record_policy::stop;
   if (stopped_at_bad_record_) return context::stopped_at(origin, reason);
@@ -610,7 +632,7 @@ routine<void> source_runner::commit(session& at) {
   at.cuts.add_offsets(at.is_whole(), offsets.positions);
   PESSOA_AWAIT_CHECK(at.writer.commit(offsets));
   confirm(at, std::exchange(at.positions, {}));
-  if (is_open_) attempts_.succeeded();
+  if (is_open_ && !at.obstacle && !(context_.of().is_view() && at.is_partial)) attempts_.succeeded();
   context_.count(std::exchange(at.counts, {}));
   at.commit_due.reset();
   at.bytes = 0;

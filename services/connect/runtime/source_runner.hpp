@@ -19,10 +19,13 @@ private:
     uint64_t filtered = 0;
     std::map<std::string, int32_t> key_ids; // by topic: see record_conversion::prepare_output()
     topic_descriptions descriptions;
+    std::optional<error> obstacle;
   };
 
   routine<void> serve() override;
   routine<bool> serve_session();
+  [[nodiscard]] instant commit_time(const session& at) const;
+  void note_obstacle(session& at, std::optional<error> found);
   routine<void> open(session& at);
   routine<positions> read_positions(session& at, int64_t end);
   routine<void> check_unchanged_topic(session& at, std::string name, std::string written_id);

@@ -159,6 +159,8 @@ client::record position_record(int32_t task, const std::string& key,
   return {.key = std::string{position_prefix} + key, .value = value, .partition = task};
 }
 
+bool is_settings_record(const client::received& record) { return record.key == settings_key; }
+
 bool is_request_record(const client::received& record) {
   const auto key = record.key.value_or("");
   return record.value && key.starts_with(position_prefix)

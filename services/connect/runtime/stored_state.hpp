@@ -79,6 +79,7 @@ client::record written_record(int32_t task, const definition& of,
 client::record output_record(int32_t task, const definition& of, const std::string& topic,
                              const last_writes& writes);
 client::record output_tombstone(int32_t task, const std::string& topic);
+bool is_settings_record(const client::received& record);
 bool is_request_record(const client::received& record);
 // A task writes it to learn the end of its partition.
 client::record opening_record(int32_t task);

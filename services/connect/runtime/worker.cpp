@@ -2,6 +2,7 @@
 #include "schema/error_reasons.hpp"
 
 #include "schema/base/joined.hpp"
+#include "services/connect/runtime/replacement_watch.hpp"
 #include "services/connect/runtime/setup.hpp"
 #include "services/connect/runtime/source_runner.hpp"
 #include "services/connect/runtime/topic_patterns.hpp"
@@ -15,7 +16,8 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr duration stop_time_max = 10s, status_pause = 250ms, source_status_interval = 5s,
-                   end_check_pause = 50ms, input_check_pause = 3s, topic_pause_max = 500ms;
+                   end_check_pause = 50ms, input_check_pause = 3s, topic_pause_max = 500ms,
+                   standby_pause = 5ms;
 
 client::client_config config_for_connector(const worker_options& options) {
   auto config = options.client;
@@ -85,6 +87,7 @@ void worker::fail(const error& why) {
 }
 
 routine<void> worker::live() {
+  if (context_.of().stand_by) PESSOA_AWAIT_CHECK(catch_up());
   PESSOA_AWAIT_CHECK(set_up());
   // A bundle is assigned without offsets, and so without a wait for the former owner's open transaction.
   cluster_.core()->loop().post([group = group_.shared(), of = context_.options.of] {
@@ -92,6 +95,7 @@ routine<void> worker::live() {
                                      : group->subscribe(of->topics);
   });
   joined_ = true;
+  auto standing_by = stand_by();
   for (auto watching = watch();;) {
     if (const auto why = group_->failure()) fail(*why);
     poll_tasks();
@@ -102,6 +106,7 @@ routine<void> worker::live() {
     if (stop_by_ && tasks_.empty()) break;
     follow_group();
     if (inputs_ && !stop_by_) inputs_->poll();
+    if (!stop_by_) standing_by.poll();
     if (const auto trouble = cluster_.take_trouble()) context_.options.log("waiting: " + *trouble);
     PESSOA_AWAIT_CHECK(cluster_.yield());
   }
@@ -119,7 +124,7 @@ routine<void> worker::set_up() {
       co_return stored.error();
     std::optional<error> failure;
     if (stored) {
-      state_end_at_start_ = stored->last_offset;
+      state_at_start_ = *stored;
       sink_->marks = stored->positions;
       PESSOA_AWAIT(auto ends, find_input_ends(context_));
       if (ends) sink_->ends = std::move(*ends);
@@ -135,6 +140,31 @@ routine<void> worker::set_up() {
     PESSOA_AWAIT_CHECK(cluster_.sleep(awaits_topic ? std::min(pause, topic_pause_max) : pause));
   }
   setup_.succeeded();
+  co_return result<void>{};
+}
+
+// -- a view's cache ---
+
+// Before the worker leaves any trace, and before it replaces another statement.
+routine<void> worker::catch_up() {
+  for (;;) {
+    PESSOA_AWAIT(const auto is_current, context_.call<bool>(context_.of().stand_by));
+    if (is_current && *is_current) co_return result<void>{};
+    if (!is_current && is_permanent(is_current.error())) co_return is_current.error();
+    PESSOA_AWAIT_CHECK(cluster_.sleep(is_current ? standby_pause : setup_.failed(is_current.error())));
+  }
+}
+
+routine<void> worker::stand_by() {
+  for (attempts standby{context_, "the standby"}; context_.of().stand_by;) {
+    while (!tasks_.empty())
+      PESSOA_AWAIT_CHECK(cluster_.yield());
+    PESSOA_AWAIT(const auto is_current, context_.call<bool>(context_.of().stand_by));
+    if (is_current && *is_current) standby.succeeded();
+    PESSOA_AWAIT_CHECK(cluster_.sleep(!is_current   ? standby.failed(is_current.error())
+                                      : *is_current ? context_.options.commit_interval
+                                                    : standby_pause));
+  }
   co_return result<void>{};
 }
 
@@ -238,6 +268,11 @@ void worker::poll_tasks() {
 routine<void> worker::watch() {
   while (!group_->joined())
     PESSOA_AWAIT_CHECK(cluster_.yield());
+  if (context_.of().is_view()) {
+    PESSOA_AWAIT_CHECK(await_replacement(context_, state_at_start_));
+    context_.options.log("another statement has replaced this one, so this worker ends");
+    co_return result<void>{};
+  }
   PESSOA_AWAIT(const auto stored, read_state(context_));
   if (stored) PESSOA_CO_CHECK(check_same_settings(*stored, context_.of()));
   while (!context_.options.ends_when_caught_up)
@@ -334,7 +369,7 @@ routine<bool> worker::all_caught_up() {
   if (done.size() < static_cast<size_t>(of.tasks)) {
     PESSOA_AWAIT_TRY(const auto stored, read_state(context_));
     for (const auto& [name, reported] : stored.tasks)
-      if (reported.status.caught_up && reported.offset > state_end_at_start_) done.insert(name);
+      if (reported.status.caught_up && reported.offset > state_at_start_.last_offset) done.insert(name);
     if (done.size() < static_cast<size_t>(of.tasks)) PESSOA_AWAIT_CHECK(cluster_.sleep(status_pause));
   }
   co_return done.size() == static_cast<size_t>(of.tasks);

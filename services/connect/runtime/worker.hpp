@@ -36,6 +36,8 @@ private:
 
   routine<void> live();
   routine<void> set_up();
+  routine<void> catch_up();
+  routine<void> stand_by();
   void fail(const error& why);
   void follow_group();
   void poll_tasks();
@@ -58,7 +60,7 @@ private:
   std::deque<client::group_change> changes_; // the first waits for the tasks that it closes
   std::map<client::topic_partition, std::unique_ptr<task>> tasks_;
   std::map<std::string, published> published_;
-  int64_t state_end_at_start_ = -1;
+  stored_state state_at_start_;
   bool joined_ = false;
   std::optional<instant> stop_by_;
   std::optional<error> failure_;

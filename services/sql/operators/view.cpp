@@ -1,7 +1,9 @@
 #include "services/sql/operators/view.hpp"
 
 #include "schema/base/assert.hpp"
+#include "schema/base/joined.hpp"
 #include "services/sql/execution/result_row.hpp"
+#include "services/sql/values/data_error.hpp"
 
 #include <algorithm>
 
@@ -19,8 +21,9 @@ int64_t weight_of(const Versions& results) {
 
 } // namespace
 
-view::view(const plan& of, memory_budget& memory, operator_hooks hooks, bool skips_failures)
-    : plan_(of), skips_failures_(skips_failures),
+view::view(const plan& of, memory_budget& memory, operator_hooks hooks, bool skips_failures,
+           result_encoder encode)
+    : plan_(of), skips_failures_(skips_failures), encode_(std::move(encode)),
       memory_(memory.open("the results", "select fewer columns, filter with WHERE")),
       operators_(of, memory, with_failures(std::move(hooks)),
                  [this](values result, int64_t weight) { take(std::move(result), weight); }) {
@@ -41,10 +44,29 @@ void view::count_failure(const row_failure& failure, int64_t weight) {
   if (at->second == 0) failures_.erase(at);
 }
 
+void view::encode(std::string& usual_key, std::string& full_key, std::string& value) const {
+  if (encode_.key) {
+    usual_key = encode_.key(usual_key);
+    full_key = encode_.key(full_key);
+  }
+  if (encode_.value) value = encode_.value(std::move(value));
+  if (full_key.size() > encode_.key_bytes_max)
+    throw data_error{joined("its key has more than ", encode_.key_bytes_max, " bytes")};
+  if (full_key.size() + value.size() > encode_.bytes_max)
+    throw data_error{joined("its ", full_key.size() + value.size(), " bytes exceed ", encode_.limit_name)};
+}
+
 void view::take(values result, int64_t weight) {
   const auto& usual = result[plan_.columns.size()];
   if (is_null(usual)) return count_failure({"a result", "its _key is NULL", false}, weight);
-  const auto usual_key = to_text(usual), full_key = to_text(result.back());
+  const auto key_text = to_text(result.back());
+  auto usual_key = to_text(usual), full_key = key_text;
+  auto value = to_json_object(plan_, std::move(result));
+  try {
+    encode(usual_key, full_key, value);
+  } catch (const data_error& why) {
+    return count_failure({"the result with the key " + describe(key_text), why.what(), false}, weight);
+  }
   const auto [slot, is_new_group] = groups_.insert(usual_key);
   auto& group = groups_[slot];
   if (is_new_group) memory_.grow(groups_.bytes_for(usual_key));
@@ -52,7 +74,7 @@ void view::take(values result, int64_t weight) {
   group.changed.insert(full_key);
   auto& results = group.results[full_key];
   const bool was_doubled = weight_of(results) > 1;
-  const auto [at, is_new] = results.try_emplace(to_json_object(plan_, std::move(result)));
+  const auto [at, is_new] = results.try_emplace(std::move(value));
   const auto bytes =
       2 * (tree_node_bytes + sizeof *at) + sizeof(versions) + full_key.size() + at->first.size();
   at->second += weight;
@@ -60,7 +82,7 @@ void view::take(values result, int64_t weight) {
   memory_.resize(is_new ? 0 : bytes, at->second == 0 ? 0 : bytes);
   if (at->second == 0) results.erase(at);
   if ((weight_of(results) > 1) != was_doubled)
-    count_failure({"the key " + describe(full_key), "several results have it", false}, was_doubled ? -1 : 1);
+    count_failure({"the key " + describe(key_text), "several results have it", false}, was_doubled ? -1 : 1);
   if (results.empty()) group.results.erase(full_key);
 }
 
@@ -91,18 +113,23 @@ void view::publish_group(const std::string& usual_key, key_group& group, const p
 }
 
 void view::publish_key(const std::string& key, const versions* results, const publisher& publish) {
+  const auto entry_bytes = tree_node_bytes + 2 * sizeof key + key.size();
   if (results == nullptr || weight_of(*results) > 1) {
-    const auto slot = published_.find(key);
-    if (!slot) return;
-    memory_.shrink(published_.bytes_for(key) + published_[*slot].size());
-    published_.erase(*slot);
+    const auto former = published_.extract(key);
+    if (!former) return;
+    memory_.shrink(entry_bytes + former.mapped().size());
     return publish(key, std::nullopt);
   }
   const auto& result = results->begin()->first;
-  const auto [slot, is_new] = published_.insert(key);
-  if (!is_new && published_[slot] == result) return;
-  memory_.resize(published_[slot].size(), result.size() + (is_new ? published_.bytes_for(key) : 0));
-  publish(key, published_[slot] = result);
+  const auto [at, is_new] = published_.try_emplace(key);
+  if (!is_new && at->second == result) return;
+  memory_.resize(at->second.size(), result.size() + (is_new ? entry_bytes : 0));
+  publish(key, at->second = result);
+}
+
+void view::for_each_result(const publisher& visit) const {
+  for (const auto& [key, value] : published_)
+    visit(key, value);
 }
 
 } // namespace pessoa::sql

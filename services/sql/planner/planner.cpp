@@ -43,36 +43,28 @@ std::string name_tree_construct(const syntax& node) {
 
 // The preview of a query that would take one record at a time shows what that would write.
 bool needs_tree(const statement& of, const plan_options& options) {
-  if (of.target || of.select.empty()) return false;
-  if (options.now_micros || find_tree_construct(of) || has_key_alias(of)) return true;
-  if (of.sources.empty()) return false;
-  return std::ranges::any_of(clauses_of(of), [](const syntax* each) { return contains(*each, reads_clock); })
-         || (plan_source(of.sources.front(), options).is_table && (of.sources.size() > 1 || is_grouped(of)));
+  if (of.select.empty()) return false;
+  if (of.target) return options.is_view;
+  if (options.now_micros || needs_view(of)) return true;
+  return !of.sources.empty() && plan_source(of.sources.front(), options).is_table
+         && (of.sources.size() > 1 || is_grouped(of));
 }
 
 void check_continuous(const statement& of) {
   const auto topics = topics_of(of);
   if (topics.empty())
     throw refusal{0, "a continuous query needs FROM", "write single records with 'pessoa produce'"};
-  for (const auto& each : of.sources)
-    if (each.is_topic() && each.topic == of.target)
-      throw refusal{each.position, "the query would read its own results", "insert into another topic"};
+  if (!std::ranges::contains(topics, of.target)) return;
+  const auto direct = std::ranges::find(of.sources, *of.target, &source_syntax::topic);
+  throw refusal{direct != of.sources.end() ? direct->position : of.position,
+                "the query would read its own results", "insert into another topic"};
 }
 
 void check_takes_records(const statement& of) {
-  // A connector's target has no name, and it takes its key from such a result.
-  if (const auto key = std::ranges::find(of.select, "_key", &select_item::alias);
-      key != of.select.end() && !of.target.value_or("").empty())
-    throw refusal{
-        key->value.position, "an INSERT cannot choose its key with AS _key",
-        "GROUP BY the key, or choose another name; for a member that is called _key, leave out AS and "
-        "write INSERT INTO topic (_key, ...)"};
   const auto found = find_tree_construct(of);
   if (found && of.target)
-    throw refusal{
-        found->position, "an INSERT cannot have " + found->name,
-        "run it as a SELECT that ends, or with --follow; or let another INSERT write the inner result "
-        "to a topic, and read that topic"};
+    throw refusal{found->position, "a connector's select cannot have " + found->name,
+                  "let an INSERT of 'pessoa sql' write the result to a topic, and read that topic"};
   if (found)
     throw refusal{found->position, "a condition cannot have " + found->name,
                   "compare the record's own members with constants"};
@@ -170,6 +162,12 @@ std::optional<tree_construct> find_tree_construct(const statement& of) {
   if (of.limit) return {{of.limit->position, "LIMIT"}};
   if (of.offset) return {{of.offset->position, "OFFSET"}};
   return std::nullopt;
+}
+
+bool needs_view(const statement& of) {
+  return find_tree_construct(of) || has_key_alias(of)
+         || std::ranges::any_of(clauses_of(of),
+                                [](const syntax* each) { return contains(*each, reads_clock); });
 }
 
 client::result<std::shared_ptr<const plan>> make_plan(statement parsed, const plan_options& options) {

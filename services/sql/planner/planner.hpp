@@ -16,6 +16,7 @@ struct plan_options {
   std::set<std::string> untyped_topics = {}; // the query computes as if they had no description
   std::vector<std::string> warnings = {};    // the plan's first
   std::optional<uint64_t> rows_max = {};     // of a query that ends, as a further LIMIT
+  bool is_view = false;                      // of an INSERT
 };
 
 // The plan of a source, still without fields.
@@ -27,6 +28,8 @@ struct tree_construct {
   std::string name;
 };
 std::optional<tree_construct> find_tree_construct(const statement& of);
+// Whether a continuous query with this statement can only run as a view.
+bool needs_view(const statement& of);
 
 // Error: invalid_argument, with the position and a form that works.
 client::result<std::shared_ptr<const plan>> make_plan(statement parsed, const plan_options& options);

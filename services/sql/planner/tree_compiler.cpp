@@ -85,8 +85,11 @@ public:
   tree_compiler(const logical_plan& tree, const plan_options& options, plan& out)
       : plan_(out), scope_(expressions_in(tree), options, out), compiler_(scope_.compiler()) {}
 
-  operator_plan run(const logical_plan& tree) {
+  operator_plan run(const logical_plan& tree, const std::vector<syntax>& results,
+                    expressions& typed_results) {
     auto out = compile(tree, {});
+    for (const auto& each : results)
+      typed_results.push_back(each.of == syntax::kind::star ? expression{} : scope_.compile_any(each));
     scope_.finish(plan_);
     for_each_operator(tree, [this](const logical_plan& node) {
       if (node.of == logical_plan::kind::scan && plan_.ends) find_only_keys(node.conditions, plan_);
@@ -328,8 +331,9 @@ private:
 
 } // namespace
 
-operator_plan compile_tree(const logical_plan& tree, const plan_options& options, plan& out) {
-  return tree_compiler{tree, options, out}.run(tree);
+operator_plan compile_tree(const logical_plan& tree, const plan_options& options, plan& out,
+                           const std::vector<syntax>& results, expressions& typed_results) {
+  return tree_compiler{tree, options, out}.run(tree, results, typed_results);
 }
 
 } // namespace pessoa::sql

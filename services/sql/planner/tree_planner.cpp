@@ -5,6 +5,7 @@
 #include "services/sql/planner/pushdown.hpp"
 #include "services/sql/planner/result_keys.hpp"
 #include "services/sql/planner/tree_compiler.hpp"
+#include "services/sql/planner/view_description.hpp"
 
 #include <algorithm>
 
@@ -12,9 +13,9 @@ namespace pessoa::sql {
 
 namespace {
 
-// Returns the columns of the keys.
+// Returns the columns of the keys. `usual_key` gets the expression of a derived one.
 std::vector<syntax> add_keys(const statement& of, bound_query& query, column_registry& registry,
-                             const plan& planned) {
+                             const plan& planned, std::optional<syntax>& usual_key) {
   if (const auto given = std::ranges::find(query.results, "_key", &result_item::name); has_key_alias(of)) {
     auto key = given->value;
     query.results.erase(given);
@@ -23,6 +24,7 @@ std::vector<syntax> add_keys(const statement& of, bound_query& query, column_reg
     return {key};
   }
   const auto [usual, full] = derive_key(query.rows, registry, planned);
+  usual_key = usual;
   auto& keys = wrap(query.rows, logical_plan::kind::map).columns;
   std::vector<syntax> out{keys.emplace_back(registry.define(usual, "its key")).column};
   if (full) out.push_back(keys.emplace_back(registry.define(*full, "its key")).column);
@@ -54,7 +56,8 @@ void plan_tree(const statement& of, const plan_options& options, plan& out) {
   column_registry registry;
   auto query = binder{options, registry, out}.bind_statement(of);
   query.rows = push_down(std::move(query.rows), !out.ends);
-  auto results = out.ends ? std::vector<syntax>{} : add_keys(of, query, registry, out);
+  std::optional<syntax> usual_key;
+  auto results = out.ends ? std::vector<syntax>{} : add_keys(of, query, registry, out, usual_key);
   for (size_t i = 0; i < query.results.size(); ++i) {
     const auto& each = query.results[i];
     out.columns.push_back({each.name, {}, each.is_star});
@@ -62,7 +65,10 @@ void plan_tree(const statement& of, const plan_options& options, plan& out) {
   }
   out.only_lists = only_lists(query.rows, out);
   prune(query.rows, results);
-  tree->root = compile_tree(query.rows, options, out);
+  expressions typed_results;
+  tree->root =
+      compile_tree(query.rows, options, out, of.target ? results : std::vector<syntax>{}, typed_results);
+  if (of.target) out.results = describe_view(query.rows, query.results, typed_results, usual_key, out);
   tree->column_count = registry.size();
   for (const auto& each : results)
     tree->results.push_back(*each.column_id);

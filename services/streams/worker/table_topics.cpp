@@ -2,7 +2,6 @@
 
 #include "client/rpc/admin_calls.hpp"
 #include "schema/base/shell_word.hpp"
-#include "schema/topic_config.hpp"
 
 #include <chrono>
 #include <cstdint>
@@ -10,18 +9,8 @@
 
 namespace pessoa::streams {
 
-bool has_retention(const client::topic_info& table) {
-  topic_config config;
-  for (const auto* key : {"cleanup.policy", "retention.ms", "retention.bytes"})
-    if (const auto given = table.config.find(key); given != table.config.end())
-      static_cast<void>(config.set(given->first, given->second)); // the node has checked it
-  const bool removes =
-      config.cleanup == cleanup_policy::remove || config.cleanup == cleanup_policy::compact_and_remove;
-  return removes && (config.retention_ms >= 0 || config.retention_bytes >= 0);
-}
-
 void warn_of_retention(const client::topic_info& table, const settings& options) {
-  if (has_retention(table))
+  if (client::has_retention(table))
     options.log(joined(
         "warning: retention deletes old rows of topic ", table.name,
         " without a tombstone, so the results may keep rows that it no longer has, and lose them when it is "

@@ -10,9 +10,7 @@
 
 namespace pessoa::streams {
 
-// Whether retention can delete rows of the table.
-bool has_retention(const client::topic_info& table);
-// Warns if so.
+// Warns if retention can delete rows of the table.
 void warn_of_retention(const client::topic_info& table, const settings& options);
 
 // Gives the changelog of a stage's rows at least this many partitions, after its input has gained some. The arguments

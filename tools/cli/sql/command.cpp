@@ -3,6 +3,7 @@
 #include "schema/base/joined.hpp"
 #include "schema/internal_topics.hpp"
 #include "schema/topic_config.hpp"
+#include "services/connect/runtime/definition.hpp"
 #include "services/formats/input_source.hpp"
 #include "services/formats/text_encoding.hpp"
 #include "services/program/needed_rights.hpp"
@@ -10,10 +11,12 @@
 #include "services/query/state_names.hpp"
 #include "services/query/stream_schemas.hpp"
 #include "services/sql/parser/parser.hpp"
+#include "services/sql/planner/planner.hpp"
 #include "services/streams/core/plan.hpp"
 #include "services/streams/status/application_reports.hpp"
 #include "tools/cli/sql/continuous.hpp"
 #include "tools/cli/sql/result_printer.hpp"
+#include "tools/cli/sql/stored_view.hpp"
 #include "tools/cli/sql/view_preview.hpp"
 
 #include <fmt/format.h>
@@ -136,6 +139,14 @@ void add_own_rights(const sql::statement& statement, const std::string& applicat
   std::ranges::for_each(sql::topics_of(statement), add_tasks);
 }
 
+void add_view_rights(const std::string& name, program::needed_rights& into) {
+  const auto home = connect::state_topic_of(name);
+  into.add_own(resource_kind::topic, home);
+  into.add_own(resource_kind::topic, connect::dead_letter_topic_of(name));
+  into.add_own(resource_kind::group, home);
+  into.add_own(resource_kind::transactional_id, home + ".0");
+}
+
 int print_rights(const sql::statement& statement, const sql_options& o, program::console& term) {
   program::needed_rights rights;
   auto names = sql::topics_of(statement); // checked, because a quoted one could end with *
@@ -144,8 +155,10 @@ int print_rights(const sql::statement& statement, const sql_options& o, program:
   if (o.schemas.decode.any() || o.schemas.encode.any()) rights.add_input(std::string{schemas_topic});
   if (statement.target) {
     rights.add_output(names.emplace_back(*statement.target));
+    rights.add_input(*statement.target); // a view compares it with its results
     const auto application = names.emplace_back(application_of(o.continuous, *statement.target));
     add_own_rights(statement, application, rights);
+    add_view_rights(view_name_of(o.continuous, *statement.target), rights);
   }
   for (const auto& name : names)
     if (const auto valid = check_topic_name(name); !valid)
@@ -169,6 +182,7 @@ int run_statement(program::console& term, const sql_options& o, program::command
   continuous.worker.settings.statement = parsed->text;
   if (const auto contradiction = find_contradiction(o, app, target.has_value()))
     return term.usage(*contradiction, program_name);
+  if (app.given("--commit-interval")) continuous.step_interval = continuous.worker.settings.commit_interval;
   if (o.prints_rights) return print_rights(*parsed, o, term);
   const auto cluster = connect(o.continuous.worker, term);
   if (!cluster) return program::fail(term, cluster.error());
@@ -180,8 +194,13 @@ int run_statement(program::console& term, const sql_options& o, program::command
     return program::fail(term, report_failed_start(*cluster, target, continuous, decoding.error()));
   query::query_setup setup{
       .zone = o.zone, .is_continuous = target || o.follows, .rules = continuous.rules, .decoding = *decoding};
-  const auto plan = [&](const continuous_options& recalled) {
-    if (target) setup.earlier = recall_types(*cluster, *target, recalled);
+  const bool is_view = target && (sql::needs_view(*parsed) || has_run_as_view(*cluster, *target, continuous));
+  if (is_view) {
+    setup.is_view = true;
+    setup.rules = sql::rule_set::current;
+  }
+  const query_planner plan = [&](const continuous_options& recalled) {
+    if (target && !is_view) setup.earlier = recall_types(*cluster, *target, recalled);
     return query::plan_query(*cluster, *parsed, setup);
   };
   std::optional<program::interrupts> signals; // from the first outage on
@@ -209,7 +228,8 @@ int run_statement(program::console& term, const sql_options& o, program::command
       return term.refuse(program::exit_usage,
                          "the results' schema has a local timestamp, which --time-zone would shift to UTC",
                          "leave out --time-zone, or give the field a timestamp type with a zone");
-  if (o.follows && query->plan->tree) return preview_view(*cluster, *query, continuous, term);
+  if (o.follows && query->plan->tree) return preview_view(*cluster, *query, continuous, plan, term);
+  if (is_view) return run_stored_view(*cluster, *query, *schemas, *target, continuous, plan, term);
   return target || o.follows ? run_continuous(*cluster, *query, *schemas, target, continuous, plan, term)
                              : run_select(*cluster, *query, o, term);
 }

@@ -1,6 +1,7 @@
 #include "tools/cli/sql/continuous.hpp"
 
 #include "client/scan.hpp"
+#include "client/worker/topic_access.hpp"
 #include "schema/base/shell_word.hpp"
 #include "schema/error_reasons.hpp"
 #include "services/program/values.hpp"
@@ -12,7 +13,6 @@
 #include "services/streams/core/column_tags.hpp"
 #include "services/streams/core/remedies.hpp"
 #include "services/streams/worker/start_failure.hpp"
-#include "services/streams/worker/table_topics.hpp"
 #include "tools/cli/sql/earlier_results.hpp"
 #include "tools/cli/streams/preview.hpp"
 #include "tools/cli/streams/worker_setup.hpp"
@@ -58,7 +58,7 @@ void warn_of_compacted_target(const client::cluster& cluster, const std::string&
 // Whether the topic has lost records without a tombstone, or is going to.
 client::result<bool> loses_rows(const client::cluster& cluster, const std::string& topic) {
   PESSOA_TRY(const auto info, cluster.topic(topic));
-  if (streams::has_retention(info)) return true;
+  if (client::has_retention(info)) return true;
   std::vector<client::topic_partition> partitions;
   for (const auto& each : info.partitions)
     partitions.push_back({topic, each.index});

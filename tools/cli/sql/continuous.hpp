@@ -11,7 +11,8 @@ struct continuous_options {
   worker_flags worker; // its memory is that of --memory
   std::optional<std::string> name;
   std::optional<std::chrono::milliseconds> grace;
-  std::string statement = {}; // with the flags that decide its results
+  std::chrono::milliseconds step_interval{25}; // the least time between two steps of a view
+  std::string statement = {};                  // with the flags that decide its results
   sql::rule_set rules = sql::rule_set::current;
   bool is_new = true;                      // it has never run, or was reset
   bool has_groups = false;                 // it has run with aggregates

@@ -1,0 +1,11 @@
+# Live views. It takes time, threads and the network from outside, so the simulator runs it.
+pessoa_library(pessoa_view PLANTED
+  SOURCES
+    reconciliation.cpp
+    step_reader.cpp
+    view_cache.cpp
+    view_driver.cpp
+    view_follower.cpp
+    view_source.cpp
+  LINK pessoa_query pessoa_connect_runtime)
+pessoa_has_coroutines(pessoa_view pessoa_view_planted)

@@ -1,0 +1,53 @@
+// Keeps a view's cache up to date, in slices of time. All calls come on one thread.
+#pragma once
+
+#include "services/view/view_cache.hpp"
+
+namespace pessoa::view {
+
+class view_driver {
+public:
+  // Blocks until the access has news. Empty: the driver never blocks, as in the simulator.
+  using waiter = std::function<void(client::cluster_access&)>;
+
+  view_driver(const std::shared_ptr<client::engine>& core, const client::client_config& config,
+              view_setup setup, waiter wait);
+  view_driver(const view_driver&) = delete;
+  view_driver& operator=(const view_driver&) = delete;
+
+  // Works for a fraction of a second at most. True: a step has ended. After an error the cache is dropped, and the next call
+  // begins a new one. Errors: outdated(), and those of the statement.
+  result<bool> advance();
+  // The next step that ends will have begun after this call, and have at least this time.
+  void renew(int64_t earliest_micros);
+  // As advance(), for other work with cluster(). True: it has ended.
+  template <class T>
+  bool work_on(routine<T>& work) {
+    return work_until([&work] { return work.poll(); });
+  }
+
+  // Null before the first advance(), and after an error.
+  [[nodiscard]] view_cache* cache() { return cache_.get(); }
+  [[nodiscard]] client::cluster_access& cluster() { return cluster_; }
+  [[nodiscard]] const view_setup& setup() const { return setup_; }
+
+private:
+  bool work_until(const std::function<bool()>& is_done);
+  void explain_wait();
+
+  view_setup setup_;
+  waiter wait_;
+  client::cluster_access cluster_;
+  std::unique_ptr<view_cache> cache_;
+  std::optional<routine<void>> step_;
+  bool needs_whole_step_ = true;
+  int64_t earliest_micros_ = 0;
+  std::optional<instant> explain_at_; // while a step waits for a cut
+};
+
+// "topic orders, partition 0, offset 3: division by zero", for the first bad row.
+std::string describe_failure(const view_cache& cache);
+// Names the row that holds the results back, with the way on. Requires: is_held().
+client::error describe_hold(const view_cache& cache);
+
+} // namespace pessoa::view

@@ -1,0 +1,153 @@
+#include "simulations/workload/view_application.hpp"
+
+#include "schema/base/joined.hpp"
+#include "services/sql/parser/parser.hpp"
+#include "services/sql/planner/planner.hpp"
+#include "services/view/view_source.hpp"
+#include "simulations/workload/hosted_connectors.hpp"
+
+#include <algorithm>
+
+namespace pessoa::sim {
+
+namespace {
+
+using line_log = std::function<void(const std::string&)>;
+
+constexpr world_time completion_wait_max = 140 * second;
+constexpr int64_t commit_key = -1;
+constexpr const char* totals_topic = "totals";
+constexpr const char* totals_statement =
+    "INSERT INTO totals SELECT branch::bigint AS _key, sum(balance::bigint) AS n FROM accounts GROUP BY 1 "
+    "UNION ALL SELECT -1, n::bigint FROM commits";
+
+// The simulator cannot block, so this takes the metadata that is there, and asks for more.
+client::result<query::planned_query> plan_totals(const std::shared_ptr<client::engine>& core) {
+  PESSOA_TRY(const auto parsed, sql::parse_statement(totals_statement));
+  query::planned_query out;
+  PESSOA_TRY(out.plan, sql::make_plan(parsed, {.compacted = {"accounts", "commits"}, .is_view = true}));
+  for (const auto& source : out.plan->sources) {
+    core->loop().post([core, name = source.topic] {
+      if (!core->stopped()) core->run(core->topic(name).ignoreResult());
+    });
+    if (const auto* known = core->metadata().topic(source.topic)) out.topics.push_back(known->info);
+  }
+  if (out.topics.size() < out.plan->sources.size()) return connect::unavailable("a table is not known yet");
+  return out;
+}
+
+std::shared_ptr<const connect::definition> define_totals(client_process& in, int32_t partitions,
+                                                         const line_log& log) {
+  view::view_setup setup{.plan = [core = in.core()] { return plan_totals(core); }, .say = log, .warn = log};
+  const view::stored_view stored{"sql-totals",
+                                 {totals_topic,
+                                  partitions,
+                                  std::nullopt,
+                                  {{"cleanup.policy", "compact"},
+                                   {"segment.ms", "1000"},
+                                   {"message.timestamp.after.max.ms", std::to_string(INT64_MAX)}}},
+                                 totals_statement};
+  return std::make_shared<connect::definition>(define_view(
+      stored, std::make_shared<view::view_driver>(in.core(), in.config(), std::move(setup), nullptr)));
+}
+
+client::client_config reading_committed(client::client_config config) {
+  config.read_committed = true;
+  config.reset = client::offset_reset::none;
+  return config;
+}
+
+} // namespace
+
+class view_application::reader final : public hosted_worker {
+public:
+  reader(view_application& of, client_process& in)
+      : of_(of), cluster_(in.core(), reading_committed(in.config())), life_(live()) {}
+
+  std::optional<client::result<void>> step() override {
+    cluster_.begin_step();
+    if (is_stopped_) return client::result<void>{};
+    return life_.poll() ? std::optional{life_.take()} : std::nullopt;
+  }
+  void stop() override { is_stopped_ = true; }
+
+private:
+  client::routine<void> live() {
+    for (;;) {
+      PESSOA_AWAIT([[maybe_unused]] const auto ended, follow());
+      PESSOA_AWAIT_CHECK(cluster_.sleep(std::chrono::milliseconds{100}));
+    }
+  }
+
+  client::routine<void> follow() {
+    PESSOA_AWAIT_TRY(const auto topic, find_topic(cluster_, totals_topic));
+    std::map<int64_t, int64_t> results;
+    const view::step_reader::visitor note = [&results](size_t /*input*/, const client::received& record) {
+      const auto key = std::stoll(std::string{record.key.value_or("")});
+      results.erase(key);
+      if (const auto row = record.value)
+        results[key] = std::stoll(std::string{row->substr(row->find_first_of("-0123456789"))});
+      return true;
+    };
+    for (view::step_reader steps{cluster_, {topic.info}, note};;) {
+      PESSOA_AWAIT_CHECK(steps.read_step());
+      of_.check(results);
+    }
+  }
+
+  view_application& of_;
+  client::cluster_access cluster_;
+  bool is_stopped_ = false;
+  client::routine<void> life_;
+};
+
+void view_application::check(std::map<int64_t, int64_t> results) {
+  const auto shown = results.extract(commit_key);
+  const auto commit = shown ? shown.mapped() : 0;
+  if (commit < shown_commit_)
+    return world_.fail(exact, joined("the view has gone back from commit ", shown_commit_, " to ", commit));
+  if (results != bank_.totals_at(commit))
+    return world_.fail(exact, joined("the view's totals are not those of commit ", commit));
+  checked_cuts_ += std::exchange(shown_commit_, commit) < commit ? 1 : 0;
+}
+
+void view_application::start() {
+  const auto launch_source = [this](client_process& in, sim_disk& /*disk*/, const line_log& log) {
+    return host_connectors(world_, in, {bank_.definition()}, log);
+  };
+  const auto launch_view = [this](client_process& in, sim_disk& /*disk*/, const line_log& log) {
+    return host_connectors(world_, in, {define_totals(in, 2, log)}, log);
+  };
+  const auto launch_reader = [this](client_process& in, sim_disk& /*disk*/, const line_log& /*log*/) {
+    return std::make_unique<reader>(*this, in);
+  };
+  hosts_.emplace_back(world_, settings_, 3, worker_kind{"bank worker", "10.0.12.", complete, launch_source});
+  hosts_.emplace_back(world_, settings_, worker_count_,
+                      worker_kind{"view worker", "10.0.13.", complete, launch_view});
+  hosts_.emplace_back(world_, settings_, 1, worker_kind{"view reader", "10.0.14.", complete, launch_reader})
+      .calm();
+}
+
+void view_application::stop() {
+  bank_.close();
+  await_completion(world_.now() + completion_wait_max);
+}
+
+void view_application::await_completion(world_time deadline) {
+  std::ranges::for_each(hosts_, has_caught_up() ? &worker_hosts::stop : &worker_hosts::calm);
+  if (hosts_.empty() || has_caught_up()) return;
+  if (world_.now() > deadline)
+    return world_.fail(complete,
+                       joined("the view shows commit ", shown_commit_, " of ", bank_.last_commit()));
+  world_.time().after(200 * millisecond, [this, deadline, alive = std::weak_ptr{alive_}] {
+    if (!alive.expired()) await_completion(deadline);
+  });
+}
+
+std::optional<std::string> view_application::open() const {
+  if (!has_caught_up()) return "the view has not reached the last commit";
+  if (!std::ranges::all_of(hosts_, &worker_hosts::stopped)) return "the workers of the view have not stopped";
+  return std::nullopt;
+}
+
+} // namespace pessoa::sim

@@ -1,0 +1,202 @@
+"""An INSERT that runs as a view: its output, its workers, and its one recovery."""
+import json
+import signal
+import threading
+import time
+import unittest
+
+from connect_world import ConnectWorld
+from sql_world import parse
+from table_world import COMPACTED_SOON, TableWorld
+from world import PATIENCE
+
+TOTALS = "INSERT INTO totals WITH s AS (SELECT shop, {} AS n FROM sales GROUP BY shop) SELECT shop AS _key, n FROM s {}"
+SUMS = TOTALS.format("sum(n)", "")
+
+
+class ViewWorld(TableWorld, ConnectWorld):
+    def results(self, topic):
+        return {key: value for key, value in dict(self.written(topic)).items() if value is not None}
+
+    def await_results(self, topic, expected):
+        self.until(lambda: self.results(topic) == expected, f"{topic} has {expected}")
+
+    def get(self, topic, key):
+        found = self.run_command("get", topic, key)
+        self.assertIn(found.status, (0, 4), found)
+        return parse(found.out.decode()) if found.status == 0 else None
+
+    def topics(self):
+        return {each["name"] for each in self.ok("topic", "list", "--output", "json").json()}
+
+    def sales(self, **amounts):
+        self.table("sales", [(shop, {"shop": shop, "n": n}) for shop, n in amounts.items()], 3)
+
+
+class Replacements(ViewWorld):
+    def replace(self, topic, old, new, before, after):
+        """Each lookup meanwhile gives its key's old or new answer."""
+        first = self.insert(f"INSERT INTO {topic} {old}")
+        self.await_results(topic, before)
+        seen, is_over = [], threading.Event()
+
+        def look():
+            while not is_over.is_set():
+                seen.extend((key, self.get(topic, key)) for key in before | after)
+
+        looking = threading.Thread(target=look)
+        looking.start()
+        self.addCleanup(looking.join)
+        self.addCleanup(is_over.set)
+        written = len(self.written(topic))
+        self.insert(f"INSERT INTO {topic} {new}")
+        self.assertEqual(first.process.wait(PATIENCE), 0, first.log())
+        self.assertIn("another statement has replaced this one", first.log())
+        self.await_results(topic, after)
+        is_over.set()
+        looking.join()
+        self.assertTrue(seen)
+        self.assertEqual([each for each in seen if each[1] not in (before.get(each[0]), after.get(each[0]))], [])
+        self.assertEqual({key: self.get(topic, key) for key in before | after}, dict.fromkeys(before) | after)
+        self.assertEqual(len(self.written(topic)) - written, sum(before.get(key) != after.get(key) for key in before | after))
+
+    def test_the_orders_of_a_customer(self):
+        self.table("customers", [(str(i), {"id": i, "name": name}) for i, name in enumerate(["Ana", "Bo", "Cy"])])
+        self.table("orders", [(str(i), {"id": i, "customer": i % 2, "total": i}) for i in range(3)], 3)
+        orders = "SELECT c.name, (SELECT json_agg(o.id ORDER BY o.id) FROM orders o WHERE o.customer = c.id {}) AS orders FROM customers c {}"
+        self.replace("documents", orders.format("", ""), orders.format("AND o.total > 0", "WHERE c.id < 2"),
+                     {"0": {"name": "Ana", "orders": [0, 2]}, "1": {"name": "Bo", "orders": [1]}, "2": {"name": "Cy", "orders": None}},
+                     {"0": {"name": "Ana", "orders": [2]}, "1": {"name": "Bo", "orders": [1]}})
+
+    def test_the_best_products_of_each_category(self):
+        self.table("products", [(name, {"kind": kind, "name": name, "sold": ord(name)}) for kind, name in zip("ttttc", "abcde")], 2)
+        best = """SELECT kind AS _key, string_agg(name, ' ' ORDER BY place) AS best
+                  FROM (SELECT *, row_number() OVER (PARTITION BY kind ORDER BY sold DESC) AS place FROM products) s
+                  WHERE {} GROUP BY kind"""
+        self.replace("best", best.format("place <= 2"), best.format("place <= 3 AND place > 1"),
+                     {"t": {"best": "d c"}, "c": {"best": "e"}}, {"t": {"best": "c b"}})
+
+    def test_the_last_24_hours(self):
+        self.table("orders", [(str(hours), {"shop": shop, "at": time.time() - 3600 * hours}) for shop, hours in zip("aabb", (1, 20, 22, 30))])
+        recent = "SELECT shop AS _key, count(*) AS n FROM orders WHERE at > now() - interval '{} hours' GROUP BY shop"
+        self.replace("recent", recent.format(24), recent.format(2), {"a": {"n": 2}, "b": {"n": 1}}, {"a": {"n": 1}})
+        self.put("orders", [("soon", {"shop": "c", "at": time.time() - 2 * 3600 + 5})])
+        self.until(lambda: self.written("recent")[-2:] == [("c", {"n": 1}), ("c", None)], "the clock has passed the row")
+
+    def test_a_refused_statement_leaves_no_trace(self):
+        self.sales(a=1)
+        self.fails(1, "has the member m", "sql", TOTALS.format("sum(m)", ""))
+        self.assertEqual(self.topics(), {"sales"})
+        view = self.insert(SUMS)
+        self.await_results("totals", {"a": {"n": 1}})
+        self.fails(1, "has the member m", "sql", TOTALS.format("sum(m)", ""))
+        self.fails(2, "its own results", "sql", TOTALS.format("sum(n)", "WHERE n IN (SELECT n FROM totals)"))
+        self.put("sales", [("a", {"shop": "a", "n": 2})])
+        self.await_results("totals", {"a": {"n": 2}})
+        self.assertEqual(view.stop(), 0)
+
+    def test_a_view_stays_one_under_a_plain_statement(self):
+        self.sales(a=1, b=2)
+        self.replace("totals", SUMS.removeprefix("INSERT INTO totals"), "SELECT n FROM sales WHERE n > 1",
+                     {"a": {"n": 1}, "b": {"n": 2}}, {"b": {"n": 2}})
+
+
+class Recovery(ViewWorld):
+    def test_a_standby_takes_over_and_writes_only_the_difference(self):
+        self.sales(a=1, b=2, c=3)
+        first = self.insert(SUMS)
+        self.await_results("totals", {"a": {"n": 1}, "b": {"n": 2}, "c": {"n": 3}})
+        second = self.insert(SUMS)
+        self.await_log(second, "this worker stands by")
+        self.end([first], signal.SIGKILL)
+        self.put("sales", [("a", None), ("b", {"shop": "b", "n": 5})])
+        self.await_results("totals", {"b": {"n": 5}, "c": {"n": 3}})
+        self.assertEqual(len(self.written("totals")), 5)
+
+    def test_it_begins_anew_when_an_input_is_truncated_replaced_or_has_lost_tombstones(self):
+        self.ok("topic", "create", "sales", "-p", "1", *COMPACTED_SOON)
+        self.put("sales", [(shop, {"shop": shop, "n": 1}) for shop in "abc"])
+        view = self.insert(SUMS)
+        self.await_results("totals", dict.fromkeys("abc", {"n": 1}))
+        self.end([view])
+        self.delete_unseen("sales", [("a", None)])
+        self.insert(SUMS)
+        self.await_results("totals", dict.fromkeys("bc", {"n": 1}))
+        self.ok("topic", "truncate", "sales", "--yes")
+        self.await_results("totals", {})
+        self.ok("topic", "delete", "sales", "--yes")
+        self.sales(d=4)
+        self.await_results("totals", {"d": {"n": 4}})
+
+    def test_it_fills_an_output_that_was_deleted_or_truncated(self):
+        self.sales(a=1)
+        self.insert(SUMS)
+        self.await_results("totals", {"a": {"n": 1}})
+        self.ok("topic", "truncate", "totals", "--yes")
+        self.await_results("totals", {"a": {"n": 1}})
+        self.ok("topic", "delete", "totals", "--yes")
+        self.await_results("totals", {"a": {"n": 1}})
+
+    def test_it_goes_on_in_a_restored_cluster(self):
+        self.sales(a=1, b=2)
+        view = self.insert(SUMS)
+        self.await_results("totals", {"a": {"n": 1}, "b": {"n": 2}})
+        self.end([view])
+        self.back_up()
+        self.restore_elsewhere()
+        self.assertEqual(self.column("SELECT sum(n) FROM totals"), [3])
+        self.put("sales", [("a", None)])
+        self.insert(SUMS)
+        self.await_results("totals", {"b": {"n": 2}})
+
+
+class Outputs(ViewWorld):
+    def test_a_bad_row_blocks_the_view_until_it_is_corrected(self):
+        self.sales(a=1, b=2)
+        self.insert(SUMS)
+        self.insert(SUMS.replace("totals", "others"), "--on-bad-record", "dead-letter")
+        self.await_results("totals", {"a": {"n": 1}, "b": {"n": 2}})
+        self.put("sales", [("a", {"shop": "a", "n": "many"})])
+        self.await_state("sql-totals", "blocked")
+        self.assertIn("topic sales, partition", self.tasks("sql-totals")[0]["error"])
+        self.put("sales", [("b", {"shop": "b", "n": 7})])
+        self.await_results("others", {"b": {"n": 7}})
+        self.assertIn("many", self.records("connect.sql-others.dead")[0]["headers"]["pessoa.reason"])
+        self.assertEqual(self.results("totals"), {"a": {"n": 1}, "b": {"n": 2}})
+        self.put("sales", [("a", {"shop": "a", "n": 3})])
+        self.await_results("totals", {"a": {"n": 3}, "b": {"n": 7}})
+        self.await_state("sql-totals", "running")
+
+    def test_a_result_that_is_too_large_is_a_bad_row(self):
+        self.table("texts", [(str(i), {"text": "x" * 600}) for i in range(2)])
+        self.ok("topic", "create", "joined", "-c", "cleanup.policy=compact", "-c", "max.message.bytes=1024")
+        view = self.insert("INSERT INTO joined SELECT length(t) AS n, t FROM (SELECT string_agg(text, '') AS t FROM texts) s")
+        self.await_log(view, "exceed max.message.bytes of topic joined")
+        self.put("texts", [("1", None)])
+        self.await_results("joined", {"{}": {"n": 600, "t": "x" * 600}})
+
+    def test_it_owns_and_describes_its_output(self):
+        self.ok("topic", "create", "sales", "-c", "cleanup.policy=compact", "-c", "max.compaction.lag.ms=3600000")
+        self.put("sales", [("a", {"shop": "a", "n": 1})])
+        self.insert('INSERT INTO "shop.totals" SELECT DISTINCT shop::text, count(*) AS n FROM sales GROUP BY 1')
+        self.until(lambda: self.results("shop.totals"), "a result")
+        self.fails(1, "belongs to query sql-shop_totals-", "produce", "shop.totals", "-k", "x", stdin=b"{}\n")
+        self.fails(1, "belongs to query", "sql", "--name", "other", 'INSERT INTO "shop.totals" SELECT DISTINCT shop FROM sales')
+        self.assertRegex(self.ok("topic", "describe", "shop.totals").out.decode(), r"max\.compaction\.lag\.ms\D+(3600000|1h)")
+        described = json.dumps(self.ok("topic", "columns", "shop.totals", "--output", "json").json())
+        self.assertRegex(described, r'"name": "shop".*"text".*"name": "n".*"integer".*"key"')
+
+    def test_each_refusal_names_the_command_that_cures_it(self):
+        self.ok("topic", "create", "sales", "-c", "retention.ms=1h")
+        self.produce("sales", [{"shop": "a", "n": 1}])
+        self.ok("topic", "create", "totals")
+        self.put("totals", [("stale", {"n": 9})])
+        for _ in range(3):
+            refused = self.fails(1, "pessoa topic", "sql", SUMS).err.decode()
+            self.ok(*refused[refused.rindex("pessoa topic"):].split()[1:])
+        self.insert(SUMS)
+        self.await_results("totals", {"a": {"n": 1}})
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
