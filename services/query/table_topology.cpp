@@ -91,7 +91,9 @@ std::optional<std::string> table_topology::take_notice() {
   has_given_notice_ = true;
   return topic
          + " is captured from PostgreSQL, and this query applies a transaction row by row, so its totals can "
-           "pass through values that never existed there; they are exact once the tables are quiet";
+           "pass through values that never existed there; they are exact once the tables are quiet; "
+           "for totals that are right at every commit, make it a view: INSERT INTO t WITH s AS (SELECT ...) "
+           "SELECT * FROM s";
 }
 
 // -- rows ---

@@ -42,6 +42,7 @@ pessoa_library(pessoa_sql
     operators/row_index.cpp
     operators/row_operator.cpp
     operators/scan.cpp
+    operators/state_table.cpp
     operators/stateless.cpp
     operators/top.cpp
     operators/view.cpp

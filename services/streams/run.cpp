@@ -20,24 +20,13 @@ namespace {
 
 using namespace std::chrono_literals;
 
-result<std::string> default_state_dir() {
-  for (const auto& [variable, below] : {std::pair{"XDG_STATE_HOME", ""}, {"HOME", "/.local/state"}})
-    if (const char* value = std::getenv(variable); value != nullptr && *value != '\0')
-      return joined(value, below, "/pessoa/streams");
-  return application_error(ec::invalid_config,
-                           "there is no place for local state: neither XDG_STATE_HOME nor HOME is set",
-                           error_reason::no_state_directory);
-}
-
 result<worker_options> complete_options(const topology& app, const client::cluster& cluster,
                                         const settings& given, simulated_host* simulated) {
   PESSOA_CHECK(check_settings(given));
   PESSOA_TRY(auto of, plan::make(app.internals()));
   worker_options out{of, given, cluster.internals()->config};
   if (given.state_dir.empty() && simulated != nullptr) out.given.state_dir = "streams";
-  if (out.given.state_dir.empty()) {
-    PESSOA_TRY(out.given.state_dir, default_state_dir());
-  }
+  PESSOA_TRY(out.given.state_dir, find_state_dir(out.given));
   if (!given.log)
     out.given.log = [name = of->application(), simulated](const std::string& line) {
       if (simulated != nullptr) return simulated->log(line);
@@ -49,6 +38,16 @@ result<worker_options> complete_options(const topology& app, const client::clust
 }
 
 } // namespace
+
+result<std::string> find_state_dir(const settings& given) {
+  if (!given.state_dir.empty()) return given.state_dir;
+  for (const auto& [variable, below] : {std::pair{"XDG_STATE_HOME", ""}, {"HOME", "/.local/state"}})
+    if (const char* value = std::getenv(variable); value != nullptr && *value != '\0')
+      return joined(value, below, "/pessoa/streams");
+  return application_error(ec::invalid_config,
+                           "there is no place for local state: neither XDG_STATE_HOME nor HOME is set",
+                           error_reason::no_state_directory);
+}
 
 result<void> run(const topology& app, const client::cluster& cluster, const settings& options,
                  const std::stop_token& stop) {

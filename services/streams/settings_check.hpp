@@ -7,5 +7,7 @@ namespace pessoa::streams {
 
 // Error: invalid_config.
 client::result<void> check_settings(const settings& given);
+// The one that is given, or the default.
+client::result<std::string> find_state_dir(const settings& given);
 
 } // namespace pessoa::streams

@@ -2,10 +2,11 @@
 pessoa_library(pessoa_view PLANTED
   SOURCES
     reconciliation.cpp
+    spill_files.cpp
     step_reader.cpp
     view_cache.cpp
     view_driver.cpp
     view_follower.cpp
     view_source.cpp
-  LINK pessoa_query pessoa_connect_runtime)
+  LINK pessoa_query pessoa_connect_runtime pessoa_persistence)
 pessoa_has_coroutines(pessoa_view pessoa_view_planted)

@@ -1,43 +1,66 @@
 #include "services/view/reconciliation.hpp"
 
 #include "client/rpc/place_questions.hpp"
+#include "services/sql/values/value_codec.hpp"
 
 namespace pessoa::view {
 
-void published_results::note(std::string_view key, std::optional<std::string_view> value) {
-  if (value)
-    hashes_.insert_or_assign(std::string{key}, std::hash<std::string_view>{}(*value));
-  else
-    hashes_.erase(std::string{key});
-}
+namespace {
 
-result_changes published_results::difference_to(const view_cache& cache) && {
-  result_changes out;
-  cache.for_each_result([&](const std::string& key, const std::optional<std::string>& value) {
-    const auto former = hashes_.extract(key);
-    if (!former || former.mapped() != std::hash<std::string_view>{}(value.value_or("")))
-      out.emplace(key, value);
-  });
-  for (const auto& [key, hash] : hashes_)
-    out.emplace(key, std::nullopt);
+constexpr duration output_check_interval = std::chrono::seconds{2};
+
+std::string hash_of(std::string_view value) {
+  std::string out;
+  sql::append_integer(out, static_cast<int64_t>(std::hash<std::string_view>{}(value)));
   return out;
 }
 
-// A deposed leader could tell an old end, so the one that is stored with the cut counts too.
-routine<published_results> read_output(client::cluster_access& cluster, std::string topic) {
-  PESSOA_AWAIT_TRY(const auto known, find_topic(cluster, topic));
+using offsets = std::vector<client::place_found>;
+
+client::pending<offsets> ask_offsets(client::cluster_access& cluster, const client::topic_info& topic,
+                                     const client::place_to_find& place) {
   std::vector<client::place_question> questions;
-  for (const auto& each : known.info.partitions)
-    questions.push_back({{topic, each.index}, client::at_end{}});
+  for (const auto& each : topic.partitions)
+    questions.push_back({{topic.name, each.index}, place});
+  return cluster.call<offsets>([questions](client::engine& core) { return find_places(core, questions); });
+}
+
+routine<topic_start> find_start(client::cluster_access& cluster, std::string topic) {
+  PESSOA_AWAIT_TRY(const auto known, find_topic(cluster, topic));
+  PESSOA_AWAIT_TRY(const auto starts, ask_offsets(cluster, known.info, client::at_start{}));
+  std::pair out{known.info.id, int64_t{0}};
+  for (const auto& each : starts)
+    out.second += each.offset.value_or(0);
+  co_return out;
+}
+
+} // namespace
+
+void published_results::note(std::string_view key, std::optional<std::string_view> value) {
+  value ? hashes_.put(key, {}, hash_of(*value)) : hashes_.erase(key);
+}
+
+void published_results::find_difference(view_cache& cache) {
+  cache.drop_changes();
+  hashes_.for_each([&cache](std::string_view key, std::string_view, std::string_view) {
+    if (!cache.has_result(key)) cache.add_change(key, std::nullopt);
+  });
+  cache.for_each_result([&](std::string_view key, std::optional<std::string_view> value) {
+    if (hashes_.find(key) != hash_of(value.value_or(""))) cache.add_change(key, value);
+  });
+}
+
+// A deposed leader could tell an old end, so the one that is stored with the cut counts too.
+routine<topic_start> read_output(client::cluster_access& cluster, std::string topic,
+                                 published_results& into) {
+  PESSOA_AWAIT_TRY(const auto known, find_topic(cluster, topic));
   auto asking_cut = cluster.call<client::table_cuts>(
       [info = known.info](client::engine& core) { return find_cuts(core, {info}); });
-  auto asking_ends = cluster.call<std::vector<client::place_found>>(
-      [questions](client::engine& core) { return find_places(core, questions); });
   PESSOA_AWAIT_TRY(auto cuts, std::move(asking_cut));
-  PESSOA_AWAIT_TRY(const auto ends, std::move(asking_ends));
-  published_results out;
-  const client::record_visitor note = [&out](const client::received& record) {
-    if (record.key) out.note(*record.key, record.value);
+  PESSOA_AWAIT_TRY(const auto ends, ask_offsets(cluster, known.info, client::at_end{}));
+  PESSOA_AWAIT_TRY(auto start, find_start(cluster, topic));
+  const client::record_visitor note = [&into](const client::received& record) {
+    if (record.key) into.note(*record.key, record.value);
     return result<void>{};
   };
   for (int32_t index = 0; index < std::ssize(ends); ++index) {
@@ -45,7 +68,17 @@ routine<published_results> read_output(client::cluster_access& cluster, std::str
                               client::end_in(cuts[topic].written, index));
     PESSOA_AWAIT_CHECK(read_up_to(cluster, known, index, end, note));
   }
-  co_return out;
+  co_return start;
+}
+
+routine<void> await_output_loss(client::cluster_access& cluster, std::string topic, topic_start read_from) {
+  for (;;) {
+    PESSOA_AWAIT_CHECK(cluster.sleep(output_check_interval));
+    PESSOA_AWAIT(const auto now, find_start(cluster, topic));
+    if (now ? now->first != read_from.first || now->second > read_from.second
+            : now.error().code == ec::unknown_topic)
+      co_return result<void>{};
+  }
 }
 
 } // namespace pessoa::view

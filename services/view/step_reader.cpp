@@ -36,6 +36,23 @@ std::string find_change(const client::topic_info& before, const client::topic_in
   return {};
 }
 
+routine<std::vector<client::known_topic>> find_same_topics(client::cluster_access& cluster,
+                                                           std::vector<client::topic_info> topics) {
+  std::vector<client::pending<client::known_topic>> answers;
+  answers.reserve(topics.size());
+  for (const auto& each : topics)
+    answers.push_back(find_topic(cluster, each.name));
+  std::vector<client::known_topic> out;
+  for (size_t i = 0; i < topics.size(); ++i) {
+    PESSOA_AWAIT(auto found, answers[i]);
+    if (!found) co_return as_outdated_if_gone(found.error());
+    if (const auto change = find_change(topics[i], found->info); !change.empty())
+      co_return outdated(joined("topic ", topics[i].name, ' ', change));
+    out.push_back(std::move(*found));
+  }
+  co_return out;
+}
+
 } // namespace
 
 client::error outdated(const std::string& why) {
@@ -49,17 +66,11 @@ step_reader::step_reader(client::cluster_access& cluster, std::vector<client::to
     : cluster_(cluster), inputs_(std::move(inputs)), visit_(std::move(visit)) {}
 
 routine<void> step_reader::open() {
-  std::vector<client::known_topic> topics;
+  PESSOA_AWAIT_TRY(const auto topics, find_same_topics(cluster_, inputs_));
   std::vector<client::place_question> questions;
-  for (const auto& each : inputs_) {
-    PESSOA_AWAIT(const auto found, find_topic(cluster_, each.name));
-    if (!found) co_return as_outdated_if_gone(found.error());
-    if (const auto change = find_change(each, found->info); !change.empty())
-      co_return outdated(joined("topic ", each.name, ' ', change));
-    topics.push_back(*found);
+  for (const auto& each : inputs_)
     for (const auto& known : each.partitions)
       questions.push_back({{each.name, known.index}, client::at_start{}});
-  }
   PESSOA_AWAIT_TRY(const auto starts, ask_places(cluster_, questions));
   for (size_t input = 0; input < topics.size(); ++input)
     for (const auto& known : inputs_[input].partitions) {
@@ -168,40 +179,36 @@ routine<void> step_reader::read_step() {
     if (*has_ends) PESSOA_AWAIT_CHECK(read_to_ends());
     if (!*has_ends) PESSOA_AWAIT_CHECK(cluster_.sleep(cut_pause));
     is_complete = *has_ends && !has_met_gap_;
-    // An owner describes its records before it writes them.
-    PESSOA_AWAIT_CHECK(check_topics());
+    // An owner describes its records before it writes them, and rows may have been truncated before those that were read.
+    PESSOA_AWAIT_CHECK(check_inputs());
   }
   co_return result<void>{};
 }
 
+void step_reader::pause() {
+  for (auto& each : partitions_)
+    each.reader.pause(true);
+}
+
 result<bool> step_reader::has_news() {
   for (auto& each : partitions_) {
+    each.reader.pause(false);
     if (!each.holds_records()) PESSOA_CHECK(fetch(each));
     if (each.holds_records()) return true;
   }
   return false;
 }
 
-routine<void> step_reader::check_topics() {
-  std::vector<client::pending<client::known_topic>> answers;
-  for (const auto& each : inputs_)
-    answers.push_back(find_topic(cluster_, each.name));
-  for (size_t i = 0; i < inputs_.size(); ++i) {
-    PESSOA_AWAIT(const auto found, answers[i]);
-    if (!found) co_return as_outdated_if_gone(found.error());
-    if (const auto change = find_change(inputs_[i], found->info); !change.empty())
-      co_return outdated(joined("topic ", inputs_[i].name, ' ', change));
-  }
-  co_return result<void>{};
-}
-
 routine<void> step_reader::check_inputs() {
-  PESSOA_AWAIT_CHECK(check_topics());
   std::vector<client::place_question> questions;
+  questions.reserve(partitions_.size());
   for (const auto& each : partitions_)
     questions.push_back({each.reader.at(), client::at_start{}});
-  PESSOA_AWAIT_TRY(const auto starts, ask_places(cluster_, questions));
-  auto start = starts.begin();
+  auto asking_starts = ask_places(cluster_, questions);
+  PESSOA_AWAIT_CHECK(find_same_topics(cluster_, inputs_));
+  PESSOA_AWAIT(const auto starts, std::move(asking_starts));
+  if (!starts) co_return as_outdated_if_gone(starts.error());
+  auto start = starts->begin();
   for (const auto& each : partitions_)
     if (start++->offset.value_or(0) > each.log_start)
       co_return outdated(to_string(each.reader.at()) + " has lost its first records");

@@ -34,6 +34,8 @@ public:
   routine<void> read_step();
   // Whether records have come since the last step. Error: outdated().
   result<bool> has_news();
+  // Leaves the budget for fetching to other readers, until the next call.
+  void pause();
   // Error: outdated(), if a topic has changed, or has lost its first records.
   routine<void> check_inputs();
 
@@ -62,7 +64,6 @@ private:
   routine<void> open();
   routine<bool> find_ends();
   routine<void> read_to_ends();
-  routine<void> check_topics();
   result<bool> advance(partition& at);
   result<bool> fetch(partition& at);
 

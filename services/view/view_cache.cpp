@@ -4,6 +4,7 @@
 #include "client/worker/remedy.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/shell_word.hpp"
+#include "schema/topic_config.hpp"
 #include "services/query/name_check.hpp"
 #include "services/query/part_decoder.hpp"
 
@@ -46,14 +47,30 @@ result<void> check_keeps_rows(const client::topic_info& input) {
                                       : "-c retention.ms=-1 -c retention.bytes=-1"));
 }
 
+std::optional<int64_t> find_erasure_bound_ms(const query::planned_query& query) {
+  std::optional<int64_t> out;
+  for (const auto& topic : query.topics) {
+    topic_config config;
+    for (const auto* key : {"min.compaction.lag.ms", "max.compaction.lag.ms"})
+      if (topic.config.contains(key))
+        std::ignore = config.set(key, topic.config.at(key)); // the node has checked it
+    if (is_compacted(topic) && config.erasure_ms() < out.value_or(max_compaction_lag_default_ms))
+      out = config.erasure_ms();
+  }
+  return out;
+}
+
 view_cache::view_cache(client::cluster_access& cluster, const view_setup& setup, query::planned_query query)
     : cluster_(cluster), setup_(setup), query_(std::move(query)), decoding_(query_.decoding, setup.warn),
       memory_(setup.memory_bytes, "or raise --memory"),
-      view_(*query_.plan, memory_, {{}, [] {}, setup.warn, query::make_part_decoder(decoding_)},
+      disk_(setup.open_disk ? setup.open_disk(setup.memory_bytes / 4) : nullptr),
+      view_(*query_.plan, memory_, {{}, [] {}, setup.warn, query::make_part_decoder(decoding_), disk_.get()},
             setup.skips_bad_rows, setup.encode),
       reader_(cluster, list_inputs(query_, sources_),
               [this](size_t input, const client::received& record) { return add(input, record); }),
-      inputs_checked_at_(cluster.now()) {}
+      inputs_checked_at_(cluster.now()), purged_at_(cluster.now()),
+      purge_interval_(std::chrono::milliseconds{
+          find_erasure_bound_ms(query_).value_or(max_compaction_lag_default_ms) / 2}) {}
 
 bool view_cache::add(size_t input, const client::received& record) {
   if (!decoding_.is_ready(record)) return false;
@@ -73,15 +90,12 @@ routine<void> view_cache::read_step() {
 
 routine<void> view_cache::step(int64_t earliest_micros) {
   time_micros_ = std::max(time_micros_, earliest_micros);
-  try {
-    PESSOA_AWAIT_CHECK(read_step());
-    co_return end_step();
-  } catch (const sql::query_failure& failure) {
-    co_return failure.why;
-  }
+  PESSOA_AWAIT_CHECK(read_step());
+  co_return end_step();
 }
 
 routine<void> view_cache::follow(duration patience) {
+  purge_if_due();
   if (cluster_.now() >= inputs_checked_at_ + input_check_interval) {
     PESSOA_AWAIT(const auto checked, reader_.check_inputs());
     if (!checked && !passes(checked.error())) co_return checked;
@@ -100,24 +114,47 @@ routine<void> view_cache::follow(duration patience) {
         reader_.records_read() > before ? 0ms : std::clamp(2 * cut_pause_, cut_pause_min, cut_pause_max);
     co_return stepped;
   }
-  try {
-    co_return end_step();
-  } catch (const sql::query_failure& failure) {
-    co_return failure.why;
-  }
+  co_return end_step();
 }
 
 result<void> view_cache::end_step() {
   const auto& plan = *query_.plan;
   PESSOA_CHECK(check_names());
   time_micros_ = std::max(time_micros_, cluster_.core()->wall().value() * 1000);
-  view_.step(time_micros_, [this](const std::string& key, const std::optional<std::string>& value) {
-    changes_.insert_or_assign(key, value);
-  });
+  PESSOA_ASSERT(next_change_.empty());
+  view_.step(time_micros_, std::bind_front(&view_cache::add_change, this));
   for (size_t source = 0; source < plan.sources.size(); ++source)
     std::ranges::for_each(view_.scan(source).reader().take_warnings(true), setup_.warn);
   if (const auto notice = plan.zone.take_notice(plan.wording)) setup_.say(*notice);
   return {};
+}
+
+void view_cache::add_change(std::string_view key, std::optional<std::string_view> value) {
+  changes_.put({}, key, value ? std::string{'='}.append(*value) : "");
+}
+
+bool view_cache::take_changes(const change_visitor& visit) {
+  bool goes_on = true, is_done = true;
+  changes_.scan({}, std::string{next_change_}, [&](std::string_view key, std::string_view change) {
+    if (!goes_on) next_change_ = key;
+    if (!goes_on) return is_done = false;
+    goes_on = visit(key, change.empty() ? std::nullopt : std::optional{change.substr(1)});
+    return true;
+  });
+  if (is_done) drop_changes();
+  return is_done;
+}
+
+void view_cache::drop_changes() {
+  changes_.clear();
+  next_change_.clear();
+}
+
+// A deleted row leaves the files in half of the time that its table allows.
+void view_cache::purge_if_due() {
+  if (!view_.tables().is_purge_due() && cluster_.now() < purged_at_ + purge_interval_) return;
+  view_.tables().purge();
+  purged_at_ = cluster_.now();
 }
 
 result<void> view_cache::check_names() {

@@ -9,14 +9,13 @@
 
 namespace pessoa::view {
 
-// No value: the key has no result any more.
-using result_changes = std::map<std::string, std::optional<std::string>>;
-
 struct view_setup {
   // It may block. It is called again for each new cache.
   std::function<result<query::planned_query>()> plan;
   sql::view::result_encoder encode = {};
   size_t memory_bytes = 256 << 20;
+  // For the state beyond that. Its argument is the memory for buffers. Empty: the view fails there.
+  std::function<std::unique_ptr<sql::spill_store>(size_t)> open_disk = {};
   bool skips_bad_rows = false;
   std::function<void(const std::string&)> say, warn;
 };
@@ -24,6 +23,10 @@ struct view_setup {
 // Error: invalid_config, with the command that cures it, for an input that loses rows without a tombstone.
 result<void> check_keeps_rows(const client::topic_info& input);
 
+// The shortest time within which one of the inputs erases a deleted value; none if that is the default.
+std::optional<int64_t> find_erasure_bound_ms(const query::planned_query& query);
+
+// Functions throw sql::query_failure. The cache must then be dropped.
 class view_cache {
 public:
   // `cluster` and `setup` outlive it.
@@ -31,28 +34,36 @@ public:
   view_cache(const view_cache&) = delete;
   view_cache& operator=(const view_cache&) = delete;
 
-  // Brings the results to the present cuts, and to a time that is not before this one. Errors: outdated(), and those of
-  // the statement. The cache must then be dropped.
+  // Brings the results to the present cuts, and to a time that is not before this one. After an error it must be
+  // dropped too.
   routine<void> step(int64_t earliest_micros);
   // The same once records have come. After `patience` only the clock moves.
   routine<void> follow(duration patience);
 
-  // Those of the steps since the last call. There are none while is_held().
-  result_changes take_changes() { return std::exchange(changes_, {}); }
+  // Passes on the changes of the steps so far, each key once and in their order, until `visit` returns false. True: none is
+  // left. Requires: no step in between.
+  using change_visitor = std::function<bool(std::string_view key, std::optional<std::string_view> value)>;
+  bool take_changes(const change_visitor& visit);
+  void add_change(std::string_view key, std::optional<std::string_view> value);
+  void drop_changes();
   // The results as of the last step that was not held.
-  void for_each_result(const sql::view::publisher& visit) const { view_.for_each_result(visit); }
+  void for_each_result(const sql::view::publisher& visit) { view_.for_each_result(visit); }
+  [[nodiscard]] bool has_result(std::string_view key) { return view_.has_result(key); }
   // Whether a bad row keeps the last step's results back.
   [[nodiscard]] bool is_held() const { return !setup_.skips_bad_rows && !view_.failures().empty(); }
   [[nodiscard]] const std::map<sql::row_failure, int64_t>& failures() const { return view_.failures(); }
   [[nodiscard]] int64_t time_micros() const { return time_micros_; }
   [[nodiscard]] const query::planned_query& query() const { return query_; }
-  [[nodiscard]] const step_reader& reader() const { return reader_; }
+  [[nodiscard]] step_reader& reader() { return reader_; }
+  [[nodiscard]] sql::state_store& tables() { return view_.tables(); }
+  [[nodiscard]] sql::memory_budget::account& result_memory() { return result_memory_; }
 
 private:
   bool add(size_t input, const client::received& record);
   routine<void> read_step();
   result<void> end_step();
   result<void> check_names();
+  void purge_if_due();
 
   client::cluster_access& cluster_;
   const view_setup& setup_;
@@ -60,12 +71,17 @@ private:
   std::vector<std::vector<size_t>> sources_; // by input
   schemas::record_decoding decoding_;
   sql::memory_budget memory_;
+  sql::memory_budget::account& result_memory_ =
+      memory_.open("the results", "select fewer columns, filter with WHERE");
+  std::unique_ptr<sql::spill_store> disk_;
   sql::view view_;
   step_reader reader_;
-  result_changes changes_;
+  sql::state_table changes_{view_.tables(), result_memory_}; // by key; a value has a byte in front
+  std::string next_change_;
   int64_t time_micros_ = 0;
   duration cut_pause_{}; // grows while records wait for a cut
-  instant inputs_checked_at_;
+  instant inputs_checked_at_, purged_at_;
+  duration purge_interval_;
 };
 
 } // namespace pessoa::view

@@ -41,6 +41,22 @@ bool view_driver::work_until(const std::function<bool()>& is_done) {
 }
 
 result<bool> view_driver::advance() {
+  try {
+    auto stepped = work_on_step();
+    if (!stepped) drop_cache();
+    return stepped;
+  } catch (const sql::query_failure& failure) {
+    drop_cache();
+    return failure.why;
+  }
+}
+
+void view_driver::drop_cache() {
+  step_.reset();
+  cache_.reset();
+}
+
+result<bool> view_driver::work_on_step() {
   if (!cache_) {
     PESSOA_TRY(auto planned, setup_.plan());
     for (const auto& each : planned.topics)
@@ -58,14 +74,14 @@ result<bool> view_driver::advance() {
   const auto stepped = step_->take();
   step_.reset();
   explain_at_.reset();
-  if (stepped) return true;
-  cache_.reset();
-  return stepped.error();
+  PESSOA_CHECK(stepped);
+  return true;
 }
 
 // A step can be given up at any point, since the next one reads on.
 void view_driver::renew(int64_t earliest_micros) {
   step_.reset();
+  if (cache_) cache_->drop_changes();
   needs_whole_step_ = true;
   earliest_micros_ = std::max(earliest_micros_, earliest_micros);
 }

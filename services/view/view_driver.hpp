@@ -20,6 +20,8 @@ public:
   result<bool> advance();
   // The next step that ends will have begun after this call, and have at least this time.
   void renew(int64_t earliest_micros);
+  // After the cache has thrown.
+  void drop_cache();
   // As advance(), for other work with cluster(). True: it has ended.
   template <class T>
   bool work_on(routine<T>& work) {
@@ -32,6 +34,7 @@ public:
   [[nodiscard]] const view_setup& setup() const { return setup_; }
 
 private:
+  result<bool> work_on_step();
   bool work_until(const std::function<bool()>& is_done);
   void explain_wait();
 

@@ -29,8 +29,10 @@ private:
 } // namespace
 
 client::error follow_view(view_driver& driver, const sql::view::publisher& publish,
-                          const std::function<result<void>()>& check) {
-  published_results shown;
+                          const std::function<result<void>()>& check) try {
+  sql::memory_budget memory{driver.setup().memory_bytes, "or raise --memory"};
+  sql::state_store store{nullptr, 0};
+  published_results shown{store, memory.open("the keys of the results", "filter with WHERE")};
   failure_report failures;
   for (bool is_new_cache = true;;) {
     if (const auto checked = check(); !checked) return checked.error();
@@ -42,13 +44,15 @@ client::error follow_view(view_driver& driver, const sql::view::publisher& publi
     auto& cache = *driver.cache();
     failures.update(cache, driver.setup());
     if (cache.is_held()) continue;
-    auto changes = cache.take_changes();
-    if (std::exchange(is_new_cache, false)) changes = published_results{shown}.difference_to(cache);
-    for (const auto& [key, value] : changes) {
+    if (std::exchange(is_new_cache, false)) shown.find_difference(cache);
+    cache.take_changes([&](std::string_view key, std::optional<std::string_view> value) {
       shown.note(key, value);
       publish(key, value);
-    }
+      return true;
+    });
   }
+} catch (const sql::query_failure& failure) {
+  return failure.why;
 }
 
 } // namespace pessoa::view

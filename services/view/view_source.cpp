@@ -20,7 +20,7 @@ client::error as_task_error(const client::error& why) {
   return is_own ? connect::blocked(why.message, why.hint) : why;
 }
 
-// open -> claim the output -> read it -> step -> write the difference -> step, write the changes, step, ...
+// open -> claim the output -> step -> read the output -> write the difference -> step, write the changes, step, ...
 class view_source final : public connect::source,
                           public connect::describing_source,
                           public connect::obstructed_source {
@@ -45,17 +45,14 @@ public:
   result<connect::source_batch> read(size_t bytes, std::chrono::milliseconds /*wait*/) override {
     connect::source_batch batch{.origin = "a step", .topics = {view_.output}, .is_partial = true};
     if (!std::exchange(has_claimed_, true)) return batch;
-    if (unsent_.empty()) {
-      PESSOA_TRY(const bool has_step, prepare(batch));
-      batch.is_partial = !is_reconciled_;
-      if (!has_step) return batch;
+    try {
+      PESSOA_CHECK(fill(batch, bytes));
+    } catch (const sql::query_failure& failure) {
+      comparison_.reset();
+      driver_->drop_cache();
+      return as_task_error(failure.why);
     }
-    while (!unsent_.empty() && batch.bytes < bytes) {
-      auto change = unsent_.extract(unsent_.begin());
-      batch.add({view_.output.name, {.key = std::move(change.key()), .value = std::move(change.mapped())}});
-    }
-    batch.caught_up = unsent_.empty();
-    batch.is_partial = !is_reconciled_ || !unsent_.empty();
+    batch.is_partial = !watching_ || is_publishing_;
     return batch;
   }
 
@@ -63,30 +60,60 @@ public:
   [[nodiscard]] std::optional<client::error> obstacle() const override { return obstacle_; }
 
 private:
-  // True: a step has ended, and `unsent_` has its changes.
-  result<bool> prepare(connect::source_batch& batch) {
-    if (!is_reconciled_ && !published_) {
-      if (!reading_) reading_.emplace(read_output(driver_->cluster(), view_.output.name));
-      if (!driver_->work_on(*reading_)) return false;
-      PESSOA_TRY(published_, reading_->take());
-    }
+  struct comparison {
+    comparison(view_cache& cache, client::cluster_access& cluster, const std::string& topic)
+        : published(cache.tables(), cache.result_memory()), reading(read_output(cluster, topic, published)) {}
+    published_results published;
+    routine<topic_start> reading;
+  };
+
+  result<void> fill(connect::source_batch& batch, size_t bytes) {
+    if (!is_publishing_ && !comparison_) PESSOA_CHECK(take_step(batch));
+    if (comparison_) PESSOA_CHECK(compare());
+    if (!is_publishing_) return {};
+    auto& cache = *driver_->cache();
+    batch.caught_up = cache.take_changes([&](std::string_view key, std::optional<std::string_view> value) {
+      batch.add({view_.output.name, {.key = std::string{key}, .value = value.transform([](auto text) {
+                                       return std::string{text};
+                                     })}});
+      return batch.bytes < bytes;
+    });
+    is_publishing_ = !batch.caught_up;
+    if (!batch.records.empty()) batch.positions[time_key] = std::to_string(cache.time_micros());
+    return {};
+  }
+
+  result<void> take_step(connect::source_batch& batch) {
+    if (watching_ && watching_->poll())
+      return connect::unavailable("topic " + view_.output.name
+                                  + " has lost results, so they are written again");
     const auto stepped = driver_->advance();
     if (!stepped) return as_task_error(stepped.error());
     auto& cache = *driver_->cache();
     batch.gauges = {{"lag", cache.reader().lag()}, {"bad_rows", std::ssize(cache.failures())}};
-    if (!*stepped) return false;
+    if (!*stepped) return {};
     obstacle_ = cache.is_held() ? std::optional{describe_hold(cache)} : std::nullopt;
-    if (obstacle_) return true;
+    if (obstacle_) return {};
     report_bad_rows(cache, batch);
-    unsent_ = cache.take_changes();
-    if (published_) {
-      unsent_ = (*std::exchange(published_, std::nullopt)).difference_to(cache);
-      is_reconciled_ = true;
-      descriptions_[view_.output.name] = {types::encode_description(cache.query().plan->results),
-                                          view_.describes_results};
-    }
-    if (!unsent_.empty()) batch.positions[time_key] = std::to_string(cache.time_micros());
-    return true;
+    is_publishing_ = watching_.has_value();
+    if (is_publishing_) return {};
+    cache.reader().pause();
+    comparison_.emplace(cache, driver_->cluster(), view_.output.name);
+    return {};
+  }
+
+  result<void> compare() {
+    if (!driver_->work_on(comparison_->reading)) return {};
+    auto& cache = *driver_->cache();
+    const auto start = comparison_->reading.take();
+    if (start) comparison_->published.find_difference(cache);
+    comparison_.reset();
+    PESSOA_CHECK(start);
+    watching_.emplace(await_output_loss(driver_->cluster(), view_.output.name, *start));
+    descriptions_[view_.output.name] = {types::encode_description(cache.query().plan->results),
+                                        view_.describes_results};
+    is_publishing_ = true;
+    return {};
   }
 
   // Each once, for as long as it stays bad.
@@ -100,10 +127,9 @@ private:
 
   stored_view view_;
   std::shared_ptr<view_driver> driver_;
-  bool has_claimed_ = false, is_reconciled_ = false;
-  std::optional<routine<published_results>> reading_;
-  std::optional<published_results> published_; // until the results are compared with them
-  result_changes unsent_;
+  bool has_claimed_ = false, is_publishing_ = false;
+  std::optional<comparison> comparison_;
+  std::optional<routine<void>> watching_; // once the output is compared
   connect::topic_descriptions descriptions_;
   std::optional<client::error> obstacle_;
   std::set<sql::row_failure> reported_;
@@ -120,9 +146,9 @@ connect::definition define_view(const stored_view& view, const std::shared_ptr<v
       .on_bad_record = view.on_bad_row,
       .replicas = view.output.replicas};
   out.stand_by = [driver]() -> result<bool> {
+    if (auto* cache = driver->cache()) cache->drop_changes();
     const auto stepped = driver->advance();
     if (!stepped) return is_outdated(stepped.error()) ? result<bool>{false} : as_task_error(stepped.error());
-    driver->cache()->take_changes();
     return *stepped;
   };
   return out;

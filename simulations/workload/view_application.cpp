@@ -3,6 +3,7 @@
 #include "schema/base/joined.hpp"
 #include "services/sql/parser/parser.hpp"
 #include "services/sql/planner/planner.hpp"
+#include "services/view/spill_files.hpp"
 #include "services/view/view_source.hpp"
 #include "simulations/workload/hosted_connectors.hpp"
 
@@ -36,12 +37,14 @@ client::result<query::planned_query> plan_totals(const std::shared_ptr<client::e
   return out;
 }
 
-std::shared_ptr<const connect::definition> define_totals(client_process& in, int32_t partitions,
+std::shared_ptr<const connect::definition> define_totals(world& of, client_process& in, sim_disk& disk,
                                                          const line_log& log) {
   view::view_setup setup{.plan = [core = in.core()] { return plan_totals(core); }, .say = log, .warn = log};
+  if (chance(of.random().knobs, 50)) setup.memory_bytes = 4 << 10;
+  setup.open_disk = std::bind_front(view::make_spill_files, std::ref(disk.env()), worker_hosts::state_dir);
   const view::stored_view stored{"sql-totals",
                                  {totals_topic,
-                                  partitions,
+                                  2,
                                   std::nullopt,
                                   {{"cleanup.policy", "compact"},
                                    {"segment.ms", "1000"},
@@ -115,8 +118,8 @@ void view_application::start() {
   const auto launch_source = [this](client_process& in, sim_disk& /*disk*/, const line_log& log) {
     return host_connectors(world_, in, {bank_.definition()}, log);
   };
-  const auto launch_view = [this](client_process& in, sim_disk& /*disk*/, const line_log& log) {
-    return host_connectors(world_, in, {define_totals(in, 2, log)}, log);
+  const auto launch_view = [this](client_process& in, sim_disk& disk, const line_log& log) {
+    return host_connectors(world_, in, {define_totals(world_, in, disk, log)}, log);
   };
   const auto launch_reader = [this](client_process& in, sim_disk& /*disk*/, const line_log& /*log*/) {
     return std::make_unique<reader>(*this, in);

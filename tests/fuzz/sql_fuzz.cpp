@@ -70,8 +70,8 @@ void run_view(const sql::plan& of, const std::vector<std::string>& lines) {
     for (size_t source = 0; source < of.sources.size(); ++source)
       add_line(view.scan(source), lines, i);
     view.step(static_cast<int64_t>(i) * 1'000'000,
-              [](const std::string&, const std::optional<std::string>& value) {
-                if (value) check_result(*value);
+              [](std::string_view, std::optional<std::string_view> value) {
+                if (value) check_result(std::string{*value});
               });
   }
 }

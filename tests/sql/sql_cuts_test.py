@@ -63,7 +63,7 @@ class Cuts(CapturedWorld):
         self.until(lambda: self.written("spread"), "the view has results")
         self.session(TRANSFERS)
         draw, commits = random.Random(1), {SUM: [], "SELECT sum(n) AS total, max(commits) AS commits FROM spread": []}
-        for victim in itertools.islice(itertools.cycle(["source", "view", "node"]), 3 if is_short_tier() else 15):
+        for victim in itertools.islice(itertools.cycle(["source", "view", "node"]), 3 if is_short_tier else 15):
             deadline, before = time.monotonic() + PATIENCE, {statement: len(set(seen)) for statement, seen in commits.items()}
             while any(len(set(seen)) < before[statement] + 8 for statement, seen in commits.items()):
                 self.assertLess(time.monotonic(), deadline, [each.log()[-1000:] for each in running.values()])
@@ -95,7 +95,7 @@ class Cuts(CapturedWorld):
         self.sql("UPDATE accounts SET balance = 0")
         self.until(lambda: self.written("accounts")[-1][1]["balance"] == 0, "the update has arrived")
         self.until(lambda: b"as they were" in self.ok("sql", SUM).err, "the query says the age")
-        self.fails(1, "source db has not finished a snapshot", "topic", "compact", "accounts", "--timeout", "3s")
+        self.fails(1, "source db has not finished a snapshot", "topic", "compact", "accounts", "--wait", "3s")
         self.assertEqual(self.column("SELECT sum(balance) FROM accounts"), [TOTAL])
         self.assertEqual(self.column("""SELECT balance FROM accounts WHERE _key = '{"id":1}'"""), [1000])
         self.assertNotIn("accounts", self.ok("group", "describe", "connect.db").out.decode())
@@ -105,7 +105,7 @@ class Cuts(CapturedWorld):
         self.assertEqual(source.stop(), 0)
 
     def test_before_the_first_snapshot_has_ended_a_select_waits_and_fails(self):
-        self.sql("ALTER TABLE vault ADD note text DEFAULT repeat('x', 5000)")
+        self.sql("ALTER TABLE vault ADD note text DEFAULT repeat('x', 5000); ALTER TABLE vault REPLICA IDENTITY FULL")
         self.ok("topic", "create", "vault", "-c", "cleanup.policy=compact", "-c", "max.message.bytes=1024")
         self.fails(1, "too large", "connect", "run", self.file, "-e")
         view = self.insert(SPREAD)

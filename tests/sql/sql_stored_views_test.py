@@ -4,6 +4,8 @@ import signal
 import threading
 import time
 import unittest
+from contextlib import suppress
+from pathlib import Path
 
 from connect_world import ConnectWorld
 from sql_world import parse
@@ -150,6 +152,30 @@ class Recovery(ViewWorld):
         self.await_results("totals", {"b": {"n": 2}})
 
 
+class Memory(ViewWorld):
+    def test_state_beyond_the_memory_moves_to_disk_and_a_deleted_row_leaves_the_files(self):
+        def files_with(text):
+            found = []
+            for path in Path(self.path("state")).rglob("*"):
+                with suppress(FileNotFoundError, IsADirectoryError):
+                    found += [path] * (text in path.read_bytes())
+            return found
+
+        self.ok("topic", "create", "orders", "-p", "2", "-c", "cleanup.policy=compact", "-c", "max.compaction.lag.ms=6000")
+        self.put("orders", [(str(i), {"customer": i % 2, "note": f"<{i}>" + "x" * 200}) for i in range(20_000)])
+        self.table("customers", [(str(i), {"id": i, "land": "PT"}) for i in range(2)])
+        view = self.insert("""INSERT INTO lands SELECT land AS _key, count(*) AS n, count(DISTINCT note) AS notes
+                              FROM orders o JOIN customers c ON c.id = o.customer GROUP BY land""", "--memory", "1MiB", "--state-dir", self.path("state"))
+        self.await_results("lands", {"PT": {"n": 20_000, "notes": 20_000}})
+        self.until(lambda: files_with(b"<7>x"), "the row is on disk")
+        self.put("orders", [("7", None)])
+        self.put("customers", [("1", {"id": 1, "land": "SE"})])
+        self.await_results("lands", {"PT": {"n": 10_000, "notes": 10_000}, "SE": {"n": 9999, "notes": 9999}})
+        self.until(lambda: files_with(b"<8>x") and not files_with(b"<7>x"), "the row has left the files")
+        self.assertEqual(view.stop(), 0)
+        self.assertEqual(files_with(b"<8>x"), [])
+
+
 class Outputs(ViewWorld):
     def test_a_bad_row_blocks_the_view_until_it_is_corrected(self):
         self.sales(a=1, b=2)
@@ -158,7 +184,7 @@ class Outputs(ViewWorld):
         self.await_results("totals", {"a": {"n": 1}, "b": {"n": 2}})
         self.put("sales", [("a", {"shop": "a", "n": "many"})])
         self.await_state("sql-totals", "blocked")
-        self.assertIn("topic sales, partition", self.tasks("sql-totals")[0]["error"])
+        self.assertIn("topic sales, partition", self.tasks("sql-totals")[0]["lastError"]["message"])
         self.put("sales", [("b", {"shop": "b", "n": 7})])
         self.await_results("others", {"b": {"n": 7}})
         self.assertIn("many", self.records("connect.sql-others.dead")[0]["headers"]["pessoa.reason"])

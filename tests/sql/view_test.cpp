@@ -37,15 +37,42 @@ std::shared_ptr<const plan> must_plan(const std::string& select, std::optional<i
   return *planned;
 }
 
-operator_hooks quiet_hooks() {
-  return {
-      .on_failure = [](const row_failure&, int64_t) {}, .on_work = [] {}, .warn = [](const std::string&) {}};
+operator_hooks quiet_hooks(spill_store* disk = nullptr) {
+  return {.on_failure = [](const row_failure&, int64_t) {},
+          .on_work = [] {},
+          .warn = [](const std::string&) {},
+          .disk = disk};
 }
+
+// A scan shows the entries of its start, as LevelDB's does.
+class disk_in_memory final : public spill_store {
+public:
+  bool get(std::string_view key, std::string& value) override {
+    const auto found = entries_.find(std::string{key});
+    value = found != entries_.end() ? found->second : "";
+    return found != entries_.end();
+  }
+  void put(std::string_view key, std::string_view value) override { entries_[std::string{key}] = value; }
+  void erase(std::string_view key) override { entries_.erase(std::string{key}); }
+  void scan(std::string_view from, const visitor& visit) override {
+    for (const auto& [key, value] : keyed_texts{entries_.lower_bound(std::string{from}), entries_.end()})
+      if (!visit(key, value)) return;
+  }
+  void rewrite(const visitor& keeps) override {
+    std::erase_if(entries_, [&keeps](const auto& each) { return !keeps(each.first, each.second); });
+  }
+
+private:
+  keyed_texts entries_;
+};
 
 class running_view {
 public:
-  explicit running_view(std::shared_ptr<const plan> of, bool skips_failures = false)
-      : plan_(std::move(of)), view_(*plan_, memory_, quiet_hooks(), skips_failures, {}) {}
+  // With `spills_at`, its state moves to disk beyond that memory.
+  explicit running_view(std::shared_ptr<const plan> of, bool skips_failures = false,
+                        std::optional<size_t> spills_at = {})
+      : plan_(std::move(of)), memory_(spills_at.value_or(1 << 20), "or raise it"),
+        view_(*plan_, memory_, quiet_hooks(spills_at ? &disk_ : nullptr), skips_failures, {}) {}
   explicit running_view(const std::string& select) : running_view(must_plan(select, std::nullopt)) {}
 
   void put(const std::string& topic, const std::string& key, std::optional<std::string_view> json) {
@@ -58,7 +85,8 @@ public:
   // Returns the number of records that it has published.
   size_t step(int64_t now = start_micros) {
     std::set<std::string> changed;
-    view_.step(now, [&](const std::string& key, const std::optional<std::string>& result) {
+    view_.step(now, [&](std::string_view key_text, std::optional<std::string_view> result) {
+      const std::string key{key_text};
       CHECK(changed.insert(key).second);
       CHECK((results.contains(key) ? std::optional{results[key]} : std::nullopt) != result);
       if (result)
@@ -66,6 +94,7 @@ public:
       else
         results.erase(key);
     });
+    if (changed.size() % 3 == 1) view_.tables().purge();
     return changed.size();
   }
 
@@ -80,7 +109,8 @@ public:
 
 private:
   std::shared_ptr<const plan> plan_;
-  memory_budget memory_{1 << 20, "or raise it"};
+  memory_budget memory_;
+  disk_in_memory disk_;
   view view_;
   int64_t offset_ = 0;
 };
@@ -137,9 +167,10 @@ private:
 void check_histories(const std::string& select, bool skips_failures = false) {
   const auto planned = must_plan(select, std::nullopt);
   size_t published = 0;
-  for (uint32_t seed = 1; seed <= 3; ++seed) {
+  for (uint32_t seed = 1; seed <= 4; ++seed) {
     random_history history{seed};
-    running_view followed{planned, skips_failures};
+    running_view followed{planned, skips_failures,
+                          seed > 2 ? std::optional{size_t{4096} * (seed - 2)} : std::nullopt};
     for (int64_t step = 0, now = start_micros; step < 40; ++step, now += history.below(3) * second_micros) {
       INFO(select << "; seed " << seed << ", step " << step);
       for (auto left = history.below(8); left > 0; --left)
@@ -381,4 +412,19 @@ TEST_CASE("view: what it cannot keep up to date is refused") {
   CHECK_THAT(refusal_of("SELECT id FROM a OFFSET 1"), Catch::Contains("needs LIMIT"));
   CHECK_THAT(refusal_of("SELECT count(*) FROM a GROUP BY session(at, '1 s')"),
              Catch::Contains("no sessions"));
+}
+
+TEST_CASE("view: more groups than stay decoded change in one step, on disk") {
+  constexpr int groups = 3000;
+  running_view followed{must_plan("SELECT k, count(*) AS n, max(x) AS top FROM a GROUP BY k", std::nullopt),
+                        false, 1 << 16};
+  for (int i = 0; i < 2 * groups; ++i)
+    followed.put("a", std::to_string(i),
+                 R"({"k":)" + std::to_string(i % groups) + R"(,"x":)" + std::to_string(i) + "}");
+  CHECK(followed.step() == groups);
+  CHECK(followed.results.at(R"({"k":7})") == R"({"k":7,"n":2,"top":3007})");
+  for (int i = 1; i < 2 * groups; ++i)
+    followed.put("a", std::to_string(i), std::nullopt);
+  CHECK(followed.step() == groups);
+  CHECK(followed.results == keyed_texts{{R"({"k":0})", R"({"k":0,"n":1,"top":0})"}});
 }

@@ -31,6 +31,7 @@ SEES: dict[str, set[str]] = {
     "services/mirror": PROGRAM | {"services/registry", "services/reports", "services/backup", "kafka"},
     "services/query": PROGRAM | {"services/streams", "services/sql", "services/registry", "services/reports", "services/schemas"},
     "services/connect": PROGRAM | {"services/sql", "services/registry", "services/reports", "services/schemas", "services/expressions"},
+    "services/view": {"schema", "persistence", "client", "services/sql", "services/query", "services/connect"},
     "services/lake": PROGRAM | {"services/registry", "services/connect"},
     "tools/connect": {"services/connect", "services/lake"},
     "tools/console": PROGRAM | {"node", "services/streams", "services/sql", "services/registry", "services/reports", "services/schemas",
@@ -40,7 +41,7 @@ SEES: dict[str, set[str]] = {
     "tools/kubernetes": PROGRAM | {"node"},
     "tools/cli": PROGRAM | {"kafka", "node", "services/streams", "services/sql", "services/registry", "services/reports",
                             "services/schemas", "services/expressions", "services/backup", "services/mirror", "services/query",
-                            "services/connect", "tools/dev", "tools/kubernetes", "tools/status"},
+                            "services/connect", "services/view", "tools/dev", "tools/kubernetes", "tools/status"},
     "testkit": {"schema", "actors", "node", "client", "services/streams", "simulations"},
     "examples": {"client", "services/streams", "services/connect", "testkit", "schema"},
     "python": {"client"},
@@ -64,7 +65,7 @@ WRAPPED_BY = {"re2": ("protocol/group/topic_pattern.cpp", "services/sql/evaluato
               "curl": ("schema/http/http_transport_posix.cpp",),
               "pg_query": ("services/sql/parser/parser.cpp", "services/sql/parser/parse_tree.hpp"),
               "boost": ("tools/console/http/request_parser.cpp", "services/sql/values/decimal.cpp",
-                        "services/sql/operators/key_index.cpp"),
+                        "services/sql/operators/key_index.cpp", "services/sql/operators/state_table.cpp"),
               "cctz": ("services/types/time_zone.cpp",), "arrow": ("services/lake/parquet_module.cpp",)}
 
 # Libraries a folder's files do not include themselves.
@@ -80,6 +81,7 @@ NOT_DIRECTLY = {
     **{f"tools/{tool}": {"caf", "leveldb"} for tool in ("connect", "console", "dev", "cli", "kubernetes", "status")},
     **{f"services/{service}": {"caf", "leveldb"} for service in (
         "program", "formats", "reports", "schemas", "expressions", "connect", "lake", "backup", "mirror", "query")},
+    "services/view": {"caf"},
     "services/types": {"caf", "capnp", "kj", "leveldb"},
     "services/sql": {"caf", "capnp", "kj", "leveldb"},
     "services/registry": {"caf", "capnp", "kj", "leveldb"},

@@ -9,7 +9,7 @@ namespace pessoa::connect {
 using standing = cut_note::standing;
 
 // A deposed leader could tell an old end, so the stored one counts too. It is stored again, as each start writes a cut.
-routine<void> cut_writer::add(std::string topic) {
+routine<void> cut_writer::add(std::string topic, bool has_lost_records) {
   PESSOA_AWAIT_TRY(const auto known, find_topic(cluster_, topic));
   std::vector<client::topic_partition> all;
   std::vector<client::place_question> questions;
@@ -23,9 +23,9 @@ routine<void> cut_writer::add(std::string topic) {
       });
   PESSOA_AWAIT_TRY(const auto ends, std::move(asking_ends));
   PESSOA_AWAIT_TRY(const auto stored, std::move(asking_cut));
-  const bool is_new = !is_cut_note(stored.front().metadata);
+  const bool is_new = has_lost_records || !is_cut_note(stored.front().metadata);
   for (size_t i = 0; i < all.size(); ++i) {
-    const auto note = cut_note::decode(stored[i].metadata);
+    const auto note = is_new ? std::nullopt : cut_note::decode(stored[i].metadata);
     auto& added = partitions_[all[i]] = {known.id, note ? stored[i].offset : 0, note.value_or(cut_note{})};
     if (is_new) added.note = {standing::before_first, 0, cluster_.core()->wall().value()};
     added.note.written_end = std::max(added.note.written_end, added.cut_end);

@@ -18,8 +18,9 @@ public:
   [[nodiscard]] bool has(const std::string& topic) const { return topics_.contains(topic); }
   // Takes the table into the cuts, with the records that it has. Requires: the former writer is fenced, and no transaction of
   // this one has offsets.
-  routine<void> add(std::string topic);
-  // Of the open transaction, or of one that an earlier opening has committed.
+  // A table that has lost records has lost its cut too.
+  routine<void> add(std::string topic, bool has_lost_records);
+  // Of the open transaction.
   void note_write(const client::topic_partition& at, int64_t offset);
 
   // `is_whole`: the records so far show one commit.

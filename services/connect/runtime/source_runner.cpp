@@ -277,8 +277,7 @@ routine<positions> source_runner::read_positions(session& at, int64_t end) {
   PESSOA_AWAIT_CHECK(read_up_to(context_.cluster, context_.state_topic, number_, end, apply));
   at.had_positions = !stored.positions.empty();
   at.had_no_ids = at.had_positions && stored.written_ids.empty();
-  if (context_.of().is_view()) co_return std::move(stored.positions);
-  if (has_restored_ids(stored, context_.state_topic.info))
+  if (!context_.of().is_view() && has_restored_ids(stored, context_.state_topic.info))
     for (const auto& written : stored.written_ids)
       PESSOA_AWAIT_CHECK(check_unchanged_topic(at, written.first, written.second));
   at.written_ids = std::move(stored.written_ids);
@@ -303,6 +302,16 @@ routine<void> source_runner::handle_losses(session& at, stored_state& stored) {
   PESSOA_AWAIT_CHECK(at.output.load(stored));
   PESSOA_AWAIT_TRY(const auto losses, at.output.find_losses());
   if (losses.empty()) co_return result<void>{};
+  for (const auto& each : losses) {
+    PESSOA_AWAIT_TRY(const auto topic, find_topic(context_.cluster, each.at.topic));
+    if (topic.info.owner == context_.of().as_owner())
+      PESSOA_AWAIT_CHECK(add_to_cuts(at, each.at.topic, true));
+    if (context_.of().is_view()) at.output.forget(each.at.topic);
+  }
+  if (context_.of().is_view()) {
+    PESSOA_AWAIT_CHECK(find_end(at));
+    co_return result<void>{};
+  }
   using request = std::optional<std::string>;
   const std::function<result<request>()> make_request = [of = context_.options.of]() -> result<request> {
     const auto unopened = of->make_source();
@@ -409,8 +418,8 @@ routine<void> source_runner::follow_cuts(session& at) {
 }
 
 // Several tasks have no moment in common.
-routine<void> source_runner::add_to_cuts(session& at, std::string topic) {
-  if (context_.of().tasks == 1) PESSOA_AWAIT_CHECK(at.cuts.add(topic));
+routine<void> source_runner::add_to_cuts(session& at, std::string topic, bool has_lost_records) {
+  if (context_.of().tasks == 1) PESSOA_AWAIT_CHECK(at.cuts.add(topic, has_lost_records));
   co_return result<void>{};
 }
 

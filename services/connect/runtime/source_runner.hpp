@@ -35,7 +35,7 @@ private:
   pending<read_batch> read(const session& at);
   routine<void> take(session& at, read_batch& read);
   routine<void> follow_cuts(session& at);
-  routine<void> add_to_cuts(session& at, std::string topic);
+  routine<void> add_to_cuts(session& at, std::string topic, bool has_lost_records = false);
   routine<void> begin(session& at);
   routine<void> replace_index(session& at, const index_step& step);
   routine<void> advance_index(session& at);

@@ -1,10 +1,8 @@
 #include "services/sql/operators/clock_filter.hpp"
 
-#include "schema/base/assert.hpp"
 #include "services/sql/execution/row_mapper.hpp"
 #include "services/sql/values/comparison.hpp"
-
-#include <map>
+#include "services/sql/values/value_codec.hpp"
 
 namespace pessoa::sql {
 
@@ -26,14 +24,17 @@ public:
     }
     if (former == bound_) return;
     const bool has_both = !former.empty() && !bound_.empty();
-    for (auto at = rows_.lower_bound({has_both ? std::min(former, bound_) : "", ""});
-         at != rows_.end() && (!has_both || at->first.first <= std::max(former, bound_)); ++at) {
-      const auto& [tested, columns] = at->first;
-      if (holds(tested, former) == holds(tested, bound_)) continue;
-      state_.hooks.on_work();
-      state_.load(node_.columns, columns);
-      out_->push(holds(tested, bound_) ? at->second : -at->second);
-    }
+    rows_.scan({}, has_both ? std::min(former, bound_) : "",
+               [&](std::string_view item, std::string_view value) {
+                 const auto weight = take_integer(value);
+                 const auto tested = item.substr(0, static_cast<size_t>(take_integer(value)));
+                 if (has_both && tested > std::max(former, bound_)) return false;
+                 if (holds(tested, former) == holds(tested, bound_)) return true;
+                 state_.hooks.on_work();
+                 state_.load(node_.columns, item.substr(tested.size()));
+                 out_->push(holds(tested, bound_) ? weight : -weight);
+                 return true;
+               });
   }
 
 private:
@@ -44,30 +45,26 @@ private:
     return out;
   }
 
-  [[nodiscard]] bool holds(const std::string& tested, const std::string& bound) const {
+  [[nodiscard]] bool holds(std::string_view tested, const std::string& bound) const {
     const auto order = tested.compare(bound);
     return !bound.empty() && (order < 0 ? plan_.holds_below : order > 0 ? plan_.holds_above : plan_.holds_at);
   }
 
   void take(size_t, int64_t weight) override {
-    std::string tested, columns;
+    std::string tested, tested_bytes;
     if (!state_.attempt(context_of(0), weight, [&] { tested = sortable(plan_.tested); }) || tested.empty())
       return;
     const bool passes = holds(tested, bound_);
-    state_.save(node_.columns, columns);
-    const auto bytes = tree_node_bytes + sizeof(decltype(rows_)::value_type) + tested.size() + columns.size();
-    const auto [at, is_new] = rows_.try_emplace({std::move(tested), std::move(columns)});
-    at->second += weight;
-    PESSOA_ASSERT(at->second >= 0, at->second);
-    memory_.resize(is_new ? 0 : bytes, at->second == 0 ? 0 : bytes);
-    if (at->second == 0) rows_.erase(at);
+    append_integer(tested_bytes, std::ssize(tested));
+    state_.save(node_.columns, tested);
+    rows_.add_weight({}, tested, weight, tested_bytes);
     if (passes) out_->push(weight);
   }
 
   const clock_filter_plan& plan_;
   memory_budget::account& memory_;
-  std::map<std::pair<std::string, std::string>, int64_t> rows_; // the weights, by tested value and columns
-  std::string bound_;                                           // of the last step
+  state_table rows_{state_.tables, memory_}; // the weights, by tested value and columns
+  std::string bound_;                        // of the last step
 };
 
 } // namespace

@@ -18,6 +18,7 @@ public:
   dataflow(const plan& of, memory_budget& memory, operator_hooks hooks, result_sink emit);
 
   [[nodiscard]] scan_operator& scan(size_t source) const { return *scans_.at(source); }
+  [[nodiscard]] state_store& tables() { return state_.tables; }
   // For a view, before a step.
   void set_clock(int64_t now_micros) { state_.columns[clock_column] = time_value{now_micros}; }
   void step() { root_->step(); }

@@ -106,30 +106,49 @@ private:
     if (has_key) {
       row_.clear();
       state_.save(columns_of(side), row_);
-      for (const auto slot : sides_[1 - side].find(key_))
-        meet(side, weight, slot, partners);
-      sides_[side].add(key_, row_, weight, partners);
+      sides_[1 - side].scan(key_, {}, [&](std::string_view other_row, std::string_view counts) {
+        meet(side, weight, other_row, counts, partners);
+        return true;
+      });
+      sides_[side].add_weight(key_, row_, weight, encode(side, partners));
     }
     if (keeps(side)) emit_single(side, standing_of(partners), weight);
   }
 
-  void meet(size_t side, int64_t weight, uint32_t slot, match_count& partners) {
+  // Only the rows of a side that is kept need their counts.
+  [[nodiscard]] std::string encode(size_t side, match_count partners) const {
+    std::string out;
+    if (!keeps(side)) return out;
+    append_integer(out, partners.matches);
+    append_integer(out, partners.failures);
+    return out;
+  }
+
+  void meet(size_t side, int64_t weight, std::string_view other_row, std::string_view counts,
+            match_count& partners) {
     const auto other = 1 - side;
-    auto& partner = sides_[other][slot];
-    state_.load(columns_of(other), sides_[other].row(slot));
-    const auto pair = test_pair(weight * partner.weight);
-    if (pair.matches > 0 && gives_pairs()) out_->push(weight * partner.weight);
-    partners.add(pair, partner.weight);
-    const auto before = standing_of(partner.partners);
-    partner.partners.add(pair, weight);
-    const auto after = standing_of(partner.partners);
-    if (!keeps(other) || before == after) return;
-    emit_single(other, after, partner.weight);
-    emit_single(other, before, -partner.weight);
+    const auto other_weight = take_integer(counts);
+    state_.load(columns_of(other), other_row);
+    const auto pair = test_pair(weight * other_weight);
+    if (pair.matches > 0 && gives_pairs()) out_->push(weight * other_weight);
+    partners.add(pair, other_weight);
+    if (!keeps(other) || pair.matches + pair.failures == 0) return;
+    match_count its_partners{take_integer(counts), take_integer(counts)};
+    const auto before = standing_of(its_partners);
+    its_partners.add(pair, weight);
+    const auto after = standing_of(its_partners);
+    std::string changed;
+    append_integer(changed, other_weight);
+    sides_[other].put(key_, other_row, changed + encode(other, its_partners));
+    if (before == after) return;
+    emit_single(other, after, other_weight);
+    emit_single(other, before, -other_weight);
     state_.load(columns_of(side), row_);
   }
 
-  std::array<row_index, 2> sides_{row_index{open_account(left_side)}, row_index{open_account(right_side)}};
+  // The weights and counts of the rows, by key and row.
+  std::array<state_table, 2> sides_{state_table{state_.tables, open_account(left_side)},
+                                    state_table{state_.tables, open_account(right_side)}};
 };
 
 // The right input is complete before a left row is looked at, so the left one needs no index. It is stored only if the
@@ -189,7 +208,7 @@ private:
     row_.clear();
     if (plan_.time_bound) append_ordered(row_, time_);
     state_.save(columns_of(right_side), row_);
-    right_.add(key_, row_, 1);
+    right_.add(key_, row_);
   }
 
   std::span<const uint32_t> find_candidates() {
@@ -265,28 +284,21 @@ outer_rows_operator::outer_rows_operator(const operator_plan& node, const outer_
 void outer_rows_operator::add(int64_t weight) {
   buffer_.clear();
   state_.save(outer_columns_, buffer_);
-  const auto [slot, is_new] = rows_.insert(buffer_);
-  if (is_new) memory_.grow(rows_.bytes_for(buffer_));
-  auto& held = rows_[slot];
-  held.weight += weight;
-  PESSOA_ASSERT(held.weight >= 0, held.weight);
-  if (!std::exchange(held.has_changed, true)) changed_.push_back(slot);
+  const auto sum = rows_.add_weight(buffer_, {}, weight);
+  const bool was_present = sum > weight;
+  if (was_present != (sum > 0) && !changed_.find(buffer_)) changed_.put(buffer_, {}, was_present ? "1" : "");
 }
 
 void outer_rows_operator::step() {
-  for (const auto slot : std::exchange(changed_, {})) {
-    auto& held = rows_[slot];
-    const bool is_present = held.weight > 0;
-    held.has_changed = false;
-    if (std::exchange(held.is_emitted, is_present) != is_present) {
-      state_.hooks.on_work();
-      state_.load(own_columns_, rows_.key(slot));
-      out_->push(is_present ? 1 : -1);
-    }
-    if (is_present && !state_.planned.ends) continue;
-    memory_.shrink(rows_.bytes_for(rows_.key(slot)));
-    rows_.erase(slot);
-  }
+  changed_.for_each([this](std::string_view outer, std::string_view, std::string_view was_present) {
+    const bool is_present = rows_.find(outer).has_value();
+    if (is_present != was_present.empty()) return;
+    state_.hooks.on_work();
+    state_.load(own_columns_, outer);
+    out_->push(is_present ? 1 : -1);
+  });
+  changed_.clear();
+  if (state_.planned.ends) rows_.clear();
 }
 
 operator_pointer make_join_operator(const operator_plan& node, const join_plan& of, run_state& state,

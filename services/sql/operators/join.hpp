@@ -1,7 +1,6 @@
 // Joins, and the outer rows that a subquery reads.
 #pragma once
 
-#include "services/sql/operators/key_index.hpp"
 #include "services/sql/operators/row_operator.hpp"
 
 namespace pessoa::sql {
@@ -16,15 +15,11 @@ public:
   void step() override;
 
 private:
-  struct counted {
-    int64_t weight = 0;
-    bool is_emitted = false, has_changed = false;
-  };
-
   std::vector<size_t> outer_columns_, own_columns_;
   memory_budget::account& memory_;
-  keyed_values<counted> rows_;
-  std::vector<uint32_t> changed_;
+  state_table rows_{state_.tables, memory_}; // their weights
+  state_table changed_{state_.tables,
+                       memory_}; // in this step; the value is not empty if the row was present before
   std::string buffer_;
 };
 

@@ -19,14 +19,9 @@ key_index::~key_index() = default;
 
 std::pair<uint32_t, bool> key_index::insert(std::string_view key) {
   if (const auto known = find(key)) return {*known, false};
-  if (free_slots_.empty()) {
-    PESSOA_ASSERT(keys_.size() < UINT32_MAX);
-    free_slots_.push_back(slot_count());
-    keys_.emplace_back();
-  }
-  const auto slot = free_slots_.back();
-  free_slots_.pop_back();
-  table_->emplace(keys_[slot] = std::string{key}, slot);
+  PESSOA_ASSERT(keys_.size() < UINT32_MAX);
+  const auto slot = slot_count();
+  table_->emplace(keys_.emplace_back(key), slot);
   return {slot, true};
 }
 
@@ -35,15 +30,7 @@ std::optional<uint32_t> key_index::find(std::string_view key) const {
   return found != table_->end() ? std::optional{found->second} : std::nullopt;
 }
 
-void key_index::erase(uint32_t slot) {
-  const auto erased = table_->erase(keys_[slot]);
-  PESSOA_ASSERT(erased == 1, slot);
-  std::string{}.swap(keys_[slot]);
-  free_slots_.push_back(slot);
-}
-
 std::vector<uint32_t> key_index::sorted_slots() const {
-  PESSOA_ASSERT(free_slots_.empty());
   std::vector<uint32_t> out(keys_.size());
   std::ranges::iota(out, 0U);
   std::ranges::sort(out, {}, [this](uint32_t slot) -> const std::string& { return keys_[slot]; });

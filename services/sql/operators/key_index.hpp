@@ -1,4 +1,4 @@
-// A hash table from bytes to small numbers, its slots. Without erasures, keys get their slots in the order of their arrival.
+// A hash table from bytes to small numbers, its slots. Keys get their slots in the order of their arrival.
 #pragma once
 
 #include <cstdint>
@@ -21,13 +21,11 @@ public:
   // Its slot, and whether it is new.
   std::pair<uint32_t, bool> insert(std::string_view key);
   [[nodiscard]] std::optional<uint32_t> find(std::string_view key) const;
-  // A later key can get the slot.
-  void erase(uint32_t slot);
 
   [[nodiscard]] const std::string& key(uint32_t slot) const { return keys_[slot]; }
   // All slots are below it.
   [[nodiscard]] uint32_t slot_count() const { return static_cast<uint32_t>(keys_.size()); }
-  // The slots in the order of their keys. Requires: nothing was erased.
+  // The slots in the order of their keys.
   [[nodiscard]] std::vector<uint32_t> sorted_slots() const;
 
   // An estimate of the memory that one key takes.
@@ -37,10 +35,9 @@ private:
   struct table;
   std::unique_ptr<table> table_; // borrows from the keys
   std::deque<std::string> keys_;
-  std::vector<uint32_t> free_slots_;
 };
 
-// The same with a value for each key. References stay valid until their key is erased.
+// The same with a value for each key. References stay valid.
 template <class Value>
 class keyed_values {
 public:
@@ -50,10 +47,6 @@ public:
     return added;
   }
   [[nodiscard]] std::optional<uint32_t> find(std::string_view key) const { return keys_.find(key); }
-  void erase(uint32_t slot) {
-    keys_.erase(slot);
-    values_[slot] = Value{};
-  }
 
   Value& operator[](uint32_t slot) { return values_[slot]; }
   [[nodiscard]] const key_index& keys() const { return keys_; }
@@ -61,7 +54,6 @@ public:
   static size_t bytes_for(std::string_view key) { return key_index::bytes_for(key) + sizeof(Value); }
 
   // Calls `visit` with each slot until that returns false: by their keys if `in_order`, and else as they arrived.
-  // Requires: nothing was erased.
   template <class Visitor>
   void for_each_slot(bool in_order, const Visitor& visit) {
     const auto sorted = in_order ? keys_.sorted_slots() : std::vector<uint32_t>{};

@@ -1,4 +1,4 @@
-// One side of a join: rows with their weights, by key. Adding or removing a row takes constant time, however many share its key.
+// The stored side of a join in a query that ends: rows with their weights, by key.
 #pragma once
 
 #include "services/sql/execution/memory_budget.hpp"
@@ -23,14 +23,13 @@ public:
   struct entry {
     int64_t weight = 0;
     match_count partners = {};
-    uint32_t key_bytes = 0, position = 0; // the latter among the rows of its key
+    uint32_t key_bytes = 0;
   };
 
   // `memory` outlives it.
   explicit row_index(memory_budget::account& memory) : memory_(memory) {}
 
-  // Requires: the row's weight stays at or above 0.
-  void add(std::string_view key, std::string_view row, int64_t weight, match_count partners = {});
+  void add(std::string_view key, std::string_view row);
   // The slots of the rows with that key. They stay valid until the index changes.
   [[nodiscard]] std::span<const uint32_t> find(std::string_view key);
 
@@ -41,7 +40,7 @@ public:
   // All slots are below it.
   [[nodiscard]] uint32_t slot_count() const { return rows_.keys().slot_count(); }
 
-  // Orders the rows of each key by their first bytes. Afterwards no row may be removed.
+  // Orders the rows of each key by their first bytes.
   void sort_by_prefix(size_t bytes);
   void clear();
 

@@ -9,6 +9,7 @@
 
 #include "services/sql/execution/memory_budget.hpp"
 #include "services/sql/execution/row_reader.hpp"
+#include "services/sql/operators/state_table.hpp"
 #include "services/sql/planner/operator_plan.hpp"
 
 #include <span>
@@ -28,6 +29,7 @@ struct operator_hooks {
   std::function<void()> on_work;                                      // between small pieces of work
   std::function<void(const std::string&)> warn;
   part_decoder decode = {};
+  spill_store* disk = nullptr; // for a view's state beyond its share of the memory
   // -- of a query that ends ---
   std::function<void(size_t source)> read = {}; // must add the source's records, as long as they are wanted
   std::function<member_content(size_t source, const field&)> find_content = {};
@@ -38,7 +40,7 @@ class run_state {
 public:
   // `of` and `memory` outlive it.
   run_state(const plan& of, memory_budget& memory, operator_hooks given)
-      : planned(of), memory(memory), hooks(std::move(given)),
+      : planned(of), memory(memory), hooks(std::move(given)), tables(hooks.disk, memory.bytes_max() / 2),
         columns(of.tree->column_count), in{columns.data()} {}
   run_state(const run_state&) = delete;
   run_state& operator=(const run_state&) = delete;
@@ -66,6 +68,7 @@ public:
   const plan& planned;
   memory_budget& memory;
   const operator_hooks hooks;
+  state_store tables;
   values columns;
   const row in;
 };

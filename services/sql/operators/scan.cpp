@@ -64,22 +64,57 @@ scan_operator::version scan_operator::read_version(const client::received& recor
 void scan_operator::add_to_table(const client::received& record) {
   if (!record.key)
     return fail({record.partition, record.offset}, "it has no key, which a table's row needs", 1);
+  if (!state_.planned.ends) return add_to_view(record);
   const auto [slot, is_new] = rows_.insert(*record.key);
-  auto& [latest, places] = rows_[slot];
   if (is_new) memory_.grow(rows_.bytes_for(*record.key));
+  if (const auto former = replace(rows_[slot], record))
+    memory_.resize(heap_bytes(former->bytes), heap_bytes(rows_[slot].latest.bytes));
+}
+
+// Returns the former version, unless the row is the same.
+std::optional<scan_operator::version> scan_operator::replace(table_row& stored,
+                                                             const client::received& record) {
+  auto& [latest, places] = stored;
   places.add(record.partition, record.value.has_value());
   if (places.is_split())
     throw query_failure{
         client::split_key_error(client::key_scope::of_table(source_.topic), record.key, places)};
-  auto other = read_version(record);
-  if (other.is == version::state::live && latest.is == other.is && latest.bytes == other.bytes) return;
-  std::swap(other, latest);
-  memory_.resize(heap_bytes(other.bytes), heap_bytes(latest.bytes));
-  if (state_.planned.ends) return;
+  auto next = read_version(record);
+  if (next.is == version::state::live && latest.is == next.is && latest.bytes == next.bytes)
+    return std::nullopt;
+  return std::exchange(latest, std::move(next));
+}
+
+void scan_operator::add_to_view(const client::received& record) {
+  const auto key = record.key.value_or("");
+  const auto stored = live_rows_.find(key);
+  auto present = stored ? table_row::decode(*stored) : table_row{};
+  const auto former = replace(present, record);
+  if (!former) return;
+  buffer_.clear();
+  present.encode(buffer_);
+  live_rows_.put(key, {}, buffer_);
+  if (present.latest.is == version::state::absent) absent_.put(key, {}, {});
   // The new row comes first, so that a group or a match does not vanish in between.
-  emit(latest, 1);
-  emit(other, -1);
-  if (latest.is == version::state::absent) absent_.emplace_back(*record.key);
+  emit(present.latest, 1);
+  emit(*former, -1);
+}
+
+void scan_operator::table_row::encode(std::string& out) const {
+  for (const int64_t each :
+       {int64_t{places.first}, int64_t{places.other}, int64_t{places.has_value ? 1 : 0},
+        static_cast<int64_t>(latest.is), int64_t{latest.origin.partition}, latest.origin.offset})
+    append_integer(out, each);
+  out += latest.bytes;
+}
+
+scan_operator::table_row scan_operator::table_row::decode(std::string_view in) {
+  const auto take_number = [&in] { return static_cast<int32_t>(take_integer(in)); };
+  table_row out{.latest = {}, .places = {take_number(), take_number(), take_number() != 0}};
+  out.latest.is = static_cast<version::state>(take_number());
+  out.latest.origin = {take_number(), take_integer(in)};
+  out.latest.bytes = in;
+  return out;
 }
 
 void scan_operator::emit(const version& of, int64_t weight) {
@@ -107,12 +142,11 @@ void scan_operator::emit_table() {
 
 void scan_operator::step() {
   if (!state_.planned.ends) {
-    for (const auto& key : std::exchange(absent_, {}))
-      if (const auto slot = rows_.find(key); slot && rows_[*slot].latest.is == version::state::absent) {
-        rows_.erase(*slot);
-        memory_.shrink(rows_.bytes_for(key));
-      }
-    return;
+    absent_.for_each([this](std::string_view key, std::string_view, std::string_view) {
+      if (table_row::decode(live_rows_.find(key).value()).latest.is == version::state::absent)
+        live_rows_.erase(key);
+    });
+    return absent_.clear();
   }
   state_.hooks.read(plan_.source);
   reader_.check_forms();

@@ -37,10 +37,15 @@ private:
   struct table_row {
     version latest;
     client::key_places places;
+
+    void encode(std::string& out) const;
+    static table_row decode(std::string_view in);
   };
 
   void add_to_stream(const client::received& record);
   void add_to_table(const client::received& record);
+  void add_to_view(const client::received& record);
+  std::optional<version> replace(table_row& stored, const client::received& record);
   version read_version(const client::received& record);
   void emit(const version& of, int64_t weight);
   void fail(record_origin origin, std::string reason, int64_t weight) const;
@@ -51,9 +56,10 @@ private:
   row_reader reader_;
   std::vector<const order_watch*>& ended_;
   memory_budget::account& memory_;
-  keyed_values<table_row> rows_;
-  std::vector<size_t> columns_;     // of the plan's slots
-  std::vector<std::string> absent_; // keys that a view has left without a row in this step
+  keyed_values<table_row> rows_;                  // of a query that ends
+  state_table live_rows_{state_.tables, memory_}; // of a view
+  state_table absent_{state_.tables, memory_};    // keys that a view has left without a row in this step
+  std::vector<size_t> columns_;                   // of the plan's slots
   source_row scratch_;
   std::string buffer_;
   uint64_t tombstones_ = 0;

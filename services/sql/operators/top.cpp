@@ -2,6 +2,7 @@
 
 #include "schema/base/assert.hpp"
 #include "services/sql/operators/key_index.hpp"
+#include "services/sql/values/value_codec.hpp"
 
 #include <algorithm>
 #include <map>
@@ -32,7 +33,6 @@ private:
 struct ordered_row {
   std::string order, columns;
 
-  friend auto operator<=>(const ordered_row&, const ordered_row&) = default;
   [[nodiscard]] size_t bytes() const { return sizeof(ordered_row) + heap_bytes(order) + heap_bytes(columns); }
 };
 
@@ -169,63 +169,65 @@ public:
 
   void step() override {
     row_operator::step();
-    for (const auto slot : std::exchange(changed_, {})) {
-      auto& group = groups_[slot];
-      group.has_changed = false;
-      const auto former = std::exchange(group.emitted, find_first_rows(group));
-      emit_excess(group.emitted, former, 1);
-      emit_excess(former, group.emitted, -1);
-      memory_.resize(bytes_of(former), bytes_of(group.emitted));
-      if (!group.rows.empty()) continue;
-      memory_.shrink(groups_.bytes_for(groups_.key(slot)));
-      groups_.erase(slot);
-    }
+    changed_.for_each([this](std::string_view group, std::string_view, std::string_view) {
+      const auto former = decode(emitted_.find(group).value_or("")), present = find_first_rows(group);
+      present.empty() ? emitted_.erase(group) : emitted_.put(group, {}, encode(present));
+      emit_excess(present, former, 1);
+      emit_excess(former, present, -1);
+    });
+    changed_.clear();
   }
 
 private:
   using ranked_rows = std::map<std::pair<std::string, uint64_t>, int64_t>; // the weights, by columns and rank
-  struct sorted_group {
-    std::map<ordered_row, int64_t> rows;
-    ranked_rows emitted;
-    std::optional<std::string> first_beyond; // the order of the first row beyond the bound
-    bool has_changed = false;
-  };
 
-  static size_t bytes_of(const ranked_rows& rows) {
-    size_t out = 0;
-    for (const auto& each : rows)
-      out += tree_node_bytes + sizeof each + each.first.first.size();
+  static std::string encode(const ranked_rows& rows) {
+    std::string out;
+    for (const auto& [each, weight] : rows) {
+      append_bytes(out, each.first);
+      append_integer(out, static_cast<int64_t>(each.second));
+      append_integer(out, weight);
+    }
     return out;
   }
 
-  void take(size_t, int64_t weight) override {
-    if (!place_row(weight)) return;
-    const auto [slot, is_new_group] = groups_.insert(key_);
-    auto& group = groups_[slot];
-    if (is_new_group) memory_.grow(groups_.bytes_for(key_));
-    const auto [at, is_new] = group.rows.try_emplace(save_row());
-    const auto bytes = tree_node_bytes + at->first.bytes();
-    at->second += weight;
-    PESSOA_ASSERT(at->second >= 0, at->second);
-    memory_.resize(is_new ? 0 : bytes, at->second == 0 ? 0 : bytes);
-    if (at->second == 0) group.rows.erase(at);
-    const bool matters = !group.first_beyond || order_ <= *group.first_beyond;
-    if (matters && !std::exchange(group.has_changed, true)) changed_.push_back(slot);
+  static ranked_rows decode(std::string_view in) {
+    ranked_rows out;
+    while (!in.empty()) {
+      ranked_rows::key_type each{take_view(in), static_cast<uint64_t>(take_integer(in))};
+      out.emplace_hint(out.end(), std::move(each), take_integer(in));
+    }
+    return out;
   }
 
-  ranked_rows find_first_rows(sorted_group& group) const {
+  // No order is a prefix of another, so an item sorts by its order first.
+  void take(size_t, int64_t weight) override {
+    if (!place_row(weight)) return;
+    std::string order_bytes;
+    append_integer(order_bytes, std::ssize(order_));
+    state_.save(stored_, buffer_.assign(order_));
+    rows_.add_weight(key_, buffer_, weight, order_bytes);
+    if (const auto beyond = first_beyond_.find(key_); !beyond || order_ <= *beyond)
+      changed_.put(key_, {}, {});
+  }
+
+  ranked_rows find_first_rows(std::string_view group) {
     ranked_rows out;
     ranker ranks{plan_.by};
-    group.first_beyond.reset();
-    for (const auto& [each, weight] : group.rows)
-      for (auto left = weight; left > 0; --left) {
-        const auto rank = ranks.next(each.order);
-        if (rank > plan_.rank_max) {
-          group.first_beyond = each.order;
-          return out;
-        }
-        if (rank > plan_.offset) ++out[{each.columns, plan_.rank_column ? rank : 0}];
+    std::optional<std::string> beyond;
+    rows_.scan(group, {}, [&](std::string_view item, std::string_view value) {
+      const auto weight = take_integer(value);
+      const auto order = item.substr(0, static_cast<size_t>(take_integer(value)));
+      for (auto left = weight; left > 0 && !beyond; --left) {
+        const auto rank = ranks.next(order);
+        if (rank > plan_.rank_max)
+          beyond = order;
+        else if (rank > plan_.offset)
+          ++out[{std::string{item.substr(order.size())}, plan_.rank_column ? rank : 0}];
       }
+      return !beyond;
+    });
+    beyond ? first_beyond_.put(group, {}, *beyond) : first_beyond_.erase(group);
     return out;
   }
 
@@ -238,8 +240,11 @@ private:
     }
   }
 
-  keyed_values<sorted_group> groups_;
-  std::vector<uint32_t> changed_;
+  // All are by group.
+  state_table rows_{state_.tables, memory_}; // their weights, by order and columns
+  state_table emitted_{state_.tables, memory_};
+  state_table first_beyond_{state_.tables, memory_}; // the order of the first row beyond the bound
+  state_table changed_{state_.tables, memory_};
 };
 
 } // namespace

@@ -4,6 +4,7 @@
 #include "schema/base/joined.hpp"
 #include "services/sql/execution/result_row.hpp"
 #include "services/sql/values/data_error.hpp"
+#include "services/sql/values/value_codec.hpp"
 
 #include <algorithm>
 
@@ -11,13 +12,43 @@ namespace pessoa::sql {
 
 namespace {
 
-template <class Versions>
-int64_t weight_of(const Versions& results) {
-  int64_t out = 0;
-  for (const auto& [result, weight] : results)
-    out += weight;
-  return out;
-}
+// The values that results have under one key. In between there can be several, and only a single one is ever read. So it keeps
+// their weight and their exclusive or, from which a retraction takes its value out again.
+struct key_results {
+  int64_t weight = 0, size = 0;
+  std::string bytes = {}; // without zeros at the end
+
+  static key_results decode(std::string_view in) {
+    if (in.empty()) return {};
+    return {take_integer(in), take_integer(in), std::string{in}};
+  }
+
+  [[nodiscard]] std::string encode() const {
+    std::string out;
+    append_integer(out, weight);
+    append_integer(out, size);
+    return out += bytes;
+  }
+
+  void add(std::string_view value, int64_t count) {
+    weight += count;
+    if (count % 2 != 0) {
+      size ^= std::ssize(value);
+      bytes.resize(std::max(bytes.size(), value.size()));
+      std::ranges::transform(value, bytes, bytes.begin(), std::bit_xor<char>{});
+      bytes.resize(bytes.find_last_not_of('\0') + 1);
+    }
+    PESSOA_ASSERT(weight > 0 || (weight == 0 && size == 0 && bytes.empty()), weight, size);
+  }
+
+  // None unless there is exactly one.
+  std::optional<std::string> single() && {
+    if (weight != 1) return std::nullopt;
+    PESSOA_ASSERT(size >= std::ssize(bytes), size, bytes.size());
+    bytes.resize(static_cast<size_t>(size));
+    return std::move(bytes);
+  }
+};
 
 } // namespace
 
@@ -67,23 +98,24 @@ void view::take(values result, int64_t weight) {
   } catch (const data_error& why) {
     return count_failure({"the result with the key " + describe(key_text), why.what(), false}, weight);
   }
-  const auto [slot, is_new_group] = groups_.insert(usual_key);
-  auto& group = groups_[slot];
-  if (is_new_group) memory_.grow(groups_.bytes_for(usual_key));
-  if (group.changed.empty()) changed_.push_back(slot);
-  group.changed.insert(full_key);
-  auto& results = group.results[full_key];
-  const bool was_doubled = weight_of(results) > 1;
-  const auto [at, is_new] = results.try_emplace(std::move(value));
-  const auto bytes =
-      2 * (tree_node_bytes + sizeof *at) + sizeof(versions) + full_key.size() + at->first.size();
-  at->second += weight;
-  PESSOA_ASSERT(at->second >= 0, usual_key, at->first);
-  memory_.resize(is_new ? 0 : bytes, at->second == 0 ? 0 : bytes);
-  if (at->second == 0) results.erase(at);
-  if ((weight_of(results) > 1) != was_doubled)
-    count_failure({"the key " + describe(key_text), "several results have it", false}, was_doubled ? -1 : 1);
-  if (results.empty()) group.results.erase(full_key);
+  const auto item = full_key == usual_key ? std::string_view{} : std::string_view{full_key};
+  auto stored = key_results::decode(results_.find(usual_key, item).value_or(""));
+  const auto before = stored.weight;
+  stored.add(value, weight);
+  stored.weight == 0 ? results_.erase(usual_key, item) : results_.put(usual_key, item, stored.encode());
+  changed_.put(usual_key, item, {});
+  if (!item.empty() && (before == 0 || stored.weight == 0)) mark_first_results(usual_key);
+  if ((stored.weight > 1) != (before > 1))
+    count_failure({"the key " + describe(key_text), "several results have it", false}, before > 1 ? -1 : 1);
+}
+
+// A result changes its key when it gets a neighbour, or loses the last one.
+void view::mark_first_results(std::string_view usual_key) {
+  int count = 0;
+  results_.scan(usual_key, {}, [&](std::string_view full_key, std::string_view) {
+    changed_.put(usual_key, full_key, {});
+    return ++count < 2;
+  });
 }
 
 void view::step(int64_t now_micros, const publisher& publish) {
@@ -91,45 +123,38 @@ void view::step(int64_t now_micros, const publisher& publish) {
   operators_.set_clock(now_micros_);
   operators_.step();
   if (!failures_.empty() && !skips_failures_) return;
-  for (const auto slot : std::exchange(changed_, {})) {
-    publish_group(groups_.key(slot), groups_[slot], publish);
-    if (!groups_[slot].results.empty()) continue;
-    memory_.shrink(groups_.bytes_for(groups_.key(slot)));
-    groups_.erase(slot);
-  }
+  changed_.for_each([&](std::string_view usual_key, std::string_view full_key, std::string_view) {
+    publish_result(usual_key, full_key, publish);
+  });
+  changed_.clear();
 }
 
-void view::publish_group(const std::string& usual_key, key_group& group, const publisher& publish) {
-  const bool has_several = group.results.size() > 1;
-  if (std::exchange(group.had_several, has_several) != has_several)
-    for (const auto& [full_key, results] : group.results)
-      group.changed.insert(full_key);
-  for (const auto& full_key : std::exchange(group.changed, {})) {
-    const auto found = group.results.find(full_key);
-    if (full_key != usual_key)
-      publish_key(full_key, has_several && found != group.results.end() ? &found->second : nullptr, publish);
-  }
-  publish_key(usual_key, group.results.size() == 1 ? &group.results.begin()->second : nullptr, publish);
+// A result has its usual key, unless others have that too.
+void view::publish_result(std::string_view usual_key, std::string_view full_key, const publisher& publish) {
+  const auto find = [&] {
+    return key_results::decode(results_.find(usual_key, full_key).value_or("")).single();
+  };
+  if (full_key.empty()) return publish_key(usual_key, find(), publish);
+  int count = 0;
+  std::optional<std::string> only;
+  results_.scan(usual_key, {}, [&](std::string_view, std::string_view stored) {
+    only = ++count == 1 ? key_results::decode(stored).single() : std::nullopt;
+    return count < 2;
+  });
+  publish_key(full_key, count > 1 ? find() : std::nullopt, publish);
+  publish_key(usual_key, only, publish);
 }
 
-void view::publish_key(const std::string& key, const versions* results, const publisher& publish) {
-  const auto entry_bytes = tree_node_bytes + 2 * sizeof key + key.size();
-  if (results == nullptr || weight_of(*results) > 1) {
-    const auto former = published_.extract(key);
-    if (!former) return;
-    memory_.shrink(entry_bytes + former.mapped().size());
-    return publish(key, std::nullopt);
-  }
-  const auto& result = results->begin()->first;
-  const auto [at, is_new] = published_.try_emplace(key);
-  if (!is_new && at->second == result) return;
-  memory_.resize(at->second.size(), result.size() + (is_new ? entry_bytes : 0));
-  publish(key, at->second = result);
+void view::publish_key(std::string_view key, const std::optional<std::string>& value,
+                       const publisher& publish) {
+  if (published_.find(key) == value) return;
+  value ? published_.put(key, {}, *value) : published_.erase(key);
+  publish(key, value);
 }
 
-void view::for_each_result(const publisher& visit) const {
-  for (const auto& [key, value] : published_)
-    visit(key, value);
+void view::for_each_result(const publisher& visit) {
+  published_.for_each(
+      [&visit](std::string_view key, std::string_view, std::string_view value) { visit(key, value); });
 }
 
 } // namespace pessoa::sql

@@ -1,4 +1,4 @@
-// A view in memory: its operators, its failed rows, and its results by key.
+// A view: its operators, its failed rows, and its results by key.
 //
 // After a step that publishes, the published results are the statement's answer for all records that were added.
 // Functions throw query_failure, and whatever the hooks throw.
@@ -6,15 +6,12 @@
 
 #include "services/sql/operators/dataflow.hpp"
 
-#include <set>
-#include <unordered_map>
-
 namespace pessoa::sql {
 
 class view {
 public:
   // No value: the key has no result any more.
-  using publisher = std::function<void(const std::string& key, const std::optional<std::string>& value)>;
+  using publisher = std::function<void(std::string_view key, std::optional<std::string_view> value)>;
 
   // Turns a result into a record. Its functions may be empty, and throw data_error.
   struct result_encoder {
@@ -33,37 +30,32 @@ public:
   void step(int64_t now_micros, const publisher& publish);
 
   // Those that it has published.
-  void for_each_result(const publisher& visit) const;
+  void for_each_result(const publisher& visit);
+  [[nodiscard]] bool has_result(std::string_view key) { return published_.find(key).has_value(); }
   // The rows that have failed, with their weights.
   [[nodiscard]] const std::map<row_failure, int64_t>& failures() const { return failures_; }
+  // For further tables that are to share its memory and its disk.
+  [[nodiscard]] state_store& tables() { return operators_.tables(); }
 
 private:
-  // The weights, by value. In between it can have both an old and a new one.
-  using versions = std::map<std::string, int64_t>;
-  // The results with one usual key (result_keys.hpp).
-  struct key_group {
-    std::map<std::string, versions> results; // by their full keys
-    std::set<std::string> changed;
-    bool had_several = false;
-  };
-
   operator_hooks with_failures(operator_hooks hooks);
   void count_failure(const row_failure& failure, int64_t weight);
   void encode(std::string& usual_key, std::string& full_key, std::string& value) const;
   void take(values result, int64_t weight);
-  void publish_group(const std::string& usual_key, key_group& group, const publisher& publish);
-  void publish_key(const std::string& key, const versions* results, const publisher& publish);
+  void mark_first_results(std::string_view usual_key);
+  void publish_result(std::string_view usual_key, std::string_view full_key, const publisher& publish);
+  void publish_key(std::string_view key, const std::optional<std::string>& value, const publisher& publish);
 
   const plan& plan_;
   bool skips_failures_;
   result_encoder encode_;
   memory_budget::account& memory_;
   std::map<row_failure, int64_t> failures_;
-  keyed_values<key_group> groups_;
-  std::vector<uint32_t> changed_;
-  std::unordered_map<std::string, std::string> published_;
   int64_t now_micros_ = INT64_MIN;
   dataflow operators_;
+  // By the usual key (result_keys.hpp), and by the full key if that is another.
+  state_table results_{tables(), memory_}, changed_{tables(), memory_};
+  state_table published_{tables(), memory_};
 };
 
 } // namespace pessoa::sql

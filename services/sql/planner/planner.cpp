@@ -44,7 +44,8 @@ std::string name_tree_construct(const syntax& node) {
 // The preview of a query that would take one record at a time shows what that would write.
 bool needs_tree(const statement& of, const plan_options& options) {
   if (of.select.empty()) return false;
-  if (of.target) return options.is_view;
+  if (of.target)
+    return options.is_view || (!of.target->empty() && needs_view(of)); // a connector's has no name
   if (options.now_micros || needs_view(of)) return true;
   return !of.sources.empty() && plan_source(of.sources.front(), options).is_table
          && (of.sources.size() > 1 || is_grouped(of));

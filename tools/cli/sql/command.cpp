@@ -11,7 +11,7 @@
 #include "services/query/state_names.hpp"
 #include "services/query/stream_schemas.hpp"
 #include "services/sql/parser/parser.hpp"
-#include "services/sql/planner/planner.hpp"
+#include "services/sql/planner/tree_planner.hpp"
 #include "services/streams/core/plan.hpp"
 #include "services/streams/status/application_reports.hpp"
 #include "tools/cli/sql/continuous.hpp"
@@ -195,6 +195,11 @@ int run_statement(program::console& term, const sql_options& o, program::command
   query::query_setup setup{
       .zone = o.zone, .is_continuous = target || o.follows, .rules = continuous.rules, .decoding = *decoding};
   const bool is_view = target && (sql::needs_view(*parsed) || has_run_as_view(*cluster, *target, continuous));
+  if (is_view && !continuous.is_new && !continuous.has_changed && sql::has_key_alias(*parsed))
+    return term.refuse(program::exit_failed,
+                       "AS _key now sets the key, so the results of this query would change",
+                       "to keep the member _key, leave out AS _key, and list the names as in INSERT INTO t "
+                       "(n, _key) SELECT ...");
   if (is_view) {
     setup.is_view = true;
     setup.rules = sql::rule_set::current;

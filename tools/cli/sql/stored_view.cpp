@@ -5,6 +5,7 @@
 #include "client/worker/remedy.hpp"
 #include "client/worker/topic_claim.hpp"
 #include "schema/base/crc32c.hpp"
+#include "schema/files/private_directory.hpp"
 #include "schema/topic_config.hpp"
 #include "services/connect/command/call_thread.hpp"
 #include "services/connect/command/prometheus.hpp"
@@ -12,6 +13,10 @@
 #include "services/program/metrics_page.hpp"
 #include "services/program/values.hpp"
 #include "services/query/stream_schemas.hpp"
+#include "services/streams/core/remedies.hpp"
+#include "services/streams/settings_check.hpp"
+#include "services/streams/worker/local_state.hpp"
+#include "services/view/spill_files.hpp"
 #include "services/view/view_source.hpp"
 #include "tools/cli/sql/view_preview.hpp"
 
@@ -26,14 +31,6 @@ namespace {
 
 constexpr size_t writer_memory_bytes = 64 << 20;
 constexpr size_t batch_overhead_bytes = 128;
-constexpr const char* erasure_bound = "max.compaction.lag.ms";
-
-topic_config config_of(const client::topic_info& topic, const char* key) {
-  topic_config out;
-  if (const auto given = topic.config.find(key); given != topic.config.end())
-    static_cast<void>(out.set(given->first, given->second)); // the node has checked it
-  return out;
-}
 
 // A value that is deleted in an input leaves the results as soon as it leaves that.
 client::new_topic output_for(const query::planned_query& query, const std::string& target,
@@ -42,11 +39,8 @@ client::new_topic output_for(const query::planned_query& query, const std::strin
                         static_cast<int32_t>(query.topics.front().partitions.size()),
                         settings.replicas,
                         {{"cleanup.policy", "compact"}, {std::string{index_keys_setting}, "true"}}};
-  auto bound_ms = topic_config{}.max_compaction_lag_ms;
-  for (const auto& each : query.topics)
-    if (const auto own = config_of(each, erasure_bound).max_compaction_lag_ms;
-        is_compacted(each) && own < bound_ms)
-      out.config[erasure_bound] = std::to_string(bound_ms = own);
+  if (const auto bound_ms = view::find_erasure_bound_ms(query))
+    out.config["max.compaction.lag.ms"] = std::to_string(*bound_ms);
   return out;
 }
 
@@ -56,7 +50,7 @@ client::result<size_t> check_output(const client::cluster& cluster, const std::s
   const auto found = client::admin{cluster}.describe_topic(target);
   if (!found && found.error().code != ec::unknown_topic) return found.error();
   const auto limit =
-      config_of(found ? found->topic : client::topic_info{}, "max.message.bytes").max_message_bytes;
+      found ? std::stoll(found->topic.config.at("max.message.bytes")) : topic_config{}.max_message_bytes;
   const auto bytes_max = std::max(static_cast<size_t>(limit), batch_overhead_bytes) - batch_overhead_bytes;
   if (!found) return bytes_max;
   const auto& topic = found->topic;
@@ -85,6 +79,16 @@ sql::view::result_encoder make_encoder(const schemas::record_schemas& schemas, c
           .key_bytes_max = indexed_key_bytes_max,
           .bytes_max = bytes_max,
           .limit_name = "max.message.bytes of topic " + target};
+}
+
+client::result<streams::state_directory> open_state_directory(persistence::storage_env& disk,
+                                                              const streams::settings& settings,
+                                                              const std::string& name,
+                                                              program::console& term) {
+  PESSOA_TRY(const auto root, streams::find_state_dir(settings));
+  if (const auto trouble = restrict_to_owner(joined(root, '/', name)))
+    term.warn(joined("other users may be able to read ", root, '/', name, ": ", trouble.message()));
+  return streams::state_directory::open(disk, root, name);
 }
 
 connect::bad_record_policy policy_of(const streams::settings& settings) {
@@ -143,6 +147,11 @@ int run_stored_view(const client::cluster& cluster, const query::planned_query& 
       return term.usage(valid.error().message, "pessoa sql");
   const auto bytes_max = check_output(cluster, target, joined(query_owner_prefix, name), !options.is_new);
   if (!bytes_max) return program::fail_at_runtime(term, bytes_max.error());
+  const auto disk = persistence::make_posix_storage_env();
+  const auto directory = open_state_directory(*disk, settings, name, term);
+  if (!directory)
+    return program::fail_at_runtime(term,
+                                    streams::with_remedy_for(remedy_wording::sql, directory.error(), name));
   std::unique_ptr<program::metrics_page> page;
   if (options.worker.metrics_address) {
     auto started = program::metrics_page::start(*options.worker.metrics_address);
@@ -158,6 +167,7 @@ int run_stored_view(const client::cluster& cluster, const query::planned_query& 
   };
   auto setup = make_view_setup(cluster, query, options, plan_again, log,
                                [log](const std::string& text) { log("warning: " + text); });
+  setup.open_disk = std::bind_front(view::make_spill_files, std::ref(*disk), directory->path() + "/view");
   setup.encode = make_encoder(schemas, target, *bytes_max);
   const view::stored_view stored{name, output_for(query, target, settings), options.statement,
                                  policy_of(settings), !schemas.encoders.values};

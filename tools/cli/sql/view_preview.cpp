@@ -45,8 +45,8 @@ int preview_view(const client::cluster& cluster, const query::planned_query& que
     if (!term.output_error().empty()) return {ec::storage_failed, term.output_error()};
     return {};
   };
-  const auto print = [&term](const std::string& key, const std::optional<std::string>& value) {
-    term.write(key + "\t");
+  const auto print = [&term](std::string_view key, std::optional<std::string_view> value) {
+    term.write(std::string{key} + "\t");
     term.data_line(value.value_or("null"));
   };
   const auto driver = make_view_driver(cluster, make_view_setup(

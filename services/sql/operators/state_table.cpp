@@ -1,0 +1,258 @@
+#include "services/sql/operators/state_table.hpp"
+
+#include "schema/base/assert.hpp"
+#include "services/sql/values/value_codec.hpp"
+
+#include <boost/unordered/unordered_flat_map.hpp>
+
+#include <algorithm>
+
+namespace pessoa::sql {
+
+namespace detail {
+
+using ordered_items = std::map<std::string, std::string, std::less<>>;
+
+// Most groups have one item, which then needs no tree.
+struct item_group {
+  std::string only = {}; // the item and its value
+  size_t item_bytes = 0;
+  std::unique_ptr<ordered_items> several = {};
+
+  [[nodiscard]] std::string_view item() const { return std::string_view{only}.substr(0, item_bytes); }
+  [[nodiscard]] std::string_view value() const { return std::string_view{only}.substr(item_bytes); }
+
+  void scan(std::string_view from, const state_table::item_visitor& visit) const {
+    if (!several && item() >= from) visit(item(), value());
+    if (!several) return;
+    for (auto at = several->lower_bound(from); at != several->end() && visit(at->first, at->second);)
+      ++at;
+  }
+};
+
+struct text_hash : std::hash<std::string_view> {
+  using is_transparent = void;
+};
+
+} // namespace detail
+
+namespace {
+
+using detail::item_group;
+using detail::ordered_items;
+using detail::text_hash;
+
+// A hash table may be less than half full, and holds its old slots while it grows.
+constexpr size_t slot_bytes = 5 * (sizeof(std::string) + sizeof(item_group)) / 2;
+constexpr size_t allocation_bytes = 16, node_bytes = tree_node_bytes + sizeof(ordered_items::value_type);
+// A smaller share of the memory is not worth its lookups on disk.
+constexpr size_t spilled_share_min = 64;
+
+size_t bytes_of(std::string_view text) { return text.size() + allocation_bytes; }
+size_t bytes_of(std::string_view item, std::string_view value) {
+  return node_bytes + bytes_of(item) + bytes_of(value);
+}
+
+} // namespace
+
+struct state_table::hash_table
+    : boost::unordered_flat_map<std::string, item_group, text_hash, std::equal_to<>> {};
+
+class state_table::pin {
+public:
+  explicit pin(state_table& of) : of_(of) { ++of_.scans_; }
+  pin(const pin&) = delete;
+  pin& operator=(const pin&) = delete;
+  ~pin() { --of_.scans_; }
+
+private:
+  state_table& of_;
+};
+
+// -- the store ---
+
+void state_store::make_room() {
+  while (bytes_ > bytes_max_) {
+    state_table* largest = nullptr;
+    for (const auto& [id, table] : tables_)
+      if (table->scans_ == 0 && (largest == nullptr || table->bytes_ > largest->bytes_)) largest = table;
+    if (largest == nullptr || largest->bytes_ <= bytes_max_ / spilled_share_min) return;
+    largest->spill();
+  }
+}
+
+bool state_store::is_purge_due() const { return dead_bytes_ > std::max(kept_bytes_, 8 * bytes_max_); }
+
+void state_store::purge() {
+  if (disk_ == nullptr) return;
+  kept_bytes_ = dead_bytes_ = 0;
+  disk_->rewrite([this](std::string_view key, std::string_view value) {
+    const bool is_live = tables_.contains(take_integer(key));
+    kept_bytes_ += is_live ? key.size() + value.size() : 0;
+    return is_live;
+  });
+}
+
+// -- a table ---
+
+state_table::state_table(state_store& store, memory_budget::account& memory)
+    : store_(store), memory_(memory), id_(store.next_id_++), groups_(std::make_unique<hash_table>()) {
+  store_.tables_.emplace(id_, this);
+}
+
+state_table::~state_table() { leave_store(); }
+
+void state_table::leave_store() {
+  store_.tables_.erase(id_);
+  store_.bytes_ -= bytes_;
+  if (store_.disk_ == nullptr) memory_.shrink(bytes_);
+  store_.dead_bytes_ += disk_bytes_;
+  bytes_ = disk_bytes_ = 0;
+}
+
+// Its entries on disk are left for a purge.
+void state_table::clear() {
+  PESSOA_ASSERT(scans_ == 0, scans_);
+  if (groups_ && groups_->empty()) return;
+  leave_store();
+  groups_ = std::make_unique<hash_table>();
+  store_.tables_.emplace(id_ = store_.next_id_++, this);
+}
+
+void state_table::resize(size_t from, size_t to) {
+  PESSOA_ASSERT(from <= bytes_, from, bytes_);
+  bytes_ = bytes_ - from + to;
+  store_.bytes_ = store_.bytes_ - from + to;
+  if (store_.disk_ == nullptr) return memory_.resize(from, to);
+  if (to > from) store_.make_room();
+}
+
+void state_table::spill() {
+  const auto groups = std::move(groups_);
+  store_.bytes_ -= std::exchange(bytes_, 0);
+  // In their order they cost the disk no merging.
+  std::vector<const hash_table::value_type*> sorted;
+  sorted.reserve(groups->size());
+  for (const auto& each : *groups)
+    sorted.push_back(&each);
+  std::ranges::sort(sorted, {}, [](const auto* each) {
+    return std::pair{each->first.size(), std::string_view{each->first}};
+  });
+  for (const auto* each : sorted)
+    each->second.scan({}, [&](std::string_view item, std::string_view value) {
+      put(each->first, item, value);
+      return true;
+    });
+}
+
+std::string_view state_table::disk_key(std::string_view group, std::string_view item) {
+  key_.clear();
+  append_integer(key_, id_);
+  append_bytes(key_, group);
+  return key_.append(item);
+}
+
+std::optional<std::string_view> state_table::find(std::string_view group, std::string_view item) {
+  using found = std::optional<std::string_view>;
+  if (!groups_) return store_.disk_->get(disk_key(group, item), value_) ? found{value_} : std::nullopt;
+  const auto at = groups_->find(group);
+  if (at == groups_->end()) return std::nullopt;
+  const auto& items = at->second;
+  if (!items.several) return items.item() == item ? found{items.value()} : std::nullopt;
+  const auto entry = items.several->find(item);
+  return entry != items.several->end() ? found{entry->second} : std::nullopt;
+}
+
+void state_table::put(std::string_view group, std::string_view item, std::string_view value) {
+  if (!groups_) {
+    store_.disk_->put(disk_key(group, item), value);
+    disk_bytes_ += key_.size() + value.size();
+    return;
+  }
+  auto at = groups_->find(group);
+  if (at == groups_->end()) {
+    PESSOA_ASSERT(scans_ == 0, scans_);
+    at = groups_->emplace(group, item_group{.item_bytes = item.size()}).first;
+    at->second.only.reserve(item.size() + value.size());
+    return resize(0, slot_bytes + bytes_of(group) + bytes_of(at->second.only.append(item).append(value)));
+  }
+  auto& items = at->second;
+  size_t before = 0, after = 0;
+  if (!items.several) {
+    before = bytes_of(items.only);
+    if (items.item() == item)
+      return resize(before, bytes_of(items.only.replace(items.item_bytes, std::string::npos, value)));
+    after = bytes_of(items.item(), items.value());
+    auto several = std::make_unique<ordered_items>();
+    several->emplace(items.item(), items.value());
+    items = {.several = std::move(several)};
+  }
+  auto entry = items.several->lower_bound(item);
+  if (entry != items.several->end() && entry->first == item)
+    before += bytes_of(item, entry->second);
+  else
+    entry = items.several->emplace_hint(entry, item, "");
+  resize(before, after + bytes_of(item, entry->second.assign(value)));
+}
+
+void state_table::erase(std::string_view group, std::string_view item) {
+  PESSOA_ASSERT(scans_ == 0, scans_);
+  if (!groups_) return store_.disk_->erase(disk_key(group, item));
+  const auto former = find(group, item);
+  if (!former) return;
+  const auto at = groups_->find(group);
+  const auto& several = at->second.several;
+  auto freed = several ? bytes_of(item, *former) : bytes_of(at->second.only);
+  if (several) several->erase(several->find(item));
+  if (!several || several->empty()) {
+    freed += slot_bytes + bytes_of(group);
+    groups_->erase(at);
+  }
+  resize(freed, 0);
+}
+
+int64_t state_table::add_weight(std::string_view group, std::string_view item, int64_t weight,
+                                std::string_view rest) {
+  auto former = find(group, item);
+  const auto sum = weight + (former ? take_integer(*former) : 0);
+  PESSOA_ASSERT(sum >= 0 && weight != 0, sum, weight);
+  weighted_.clear();
+  append_integer(weighted_, sum);
+  sum == 0 ? erase(group, item) : put(group, item, weighted_.append(rest));
+  return sum;
+}
+
+void state_table::scan(std::string_view group, std::string_view from, const item_visitor& visit) {
+  const pin pinned{*this};
+  if (groups_) {
+    if (const auto at = groups_->find(group); at != groups_->end()) at->second.scan(from, visit);
+    return;
+  }
+  const std::string first{disk_key(group, from)};
+  const auto prefix = std::string_view{first}.substr(0, first.size() - from.size());
+  store_.disk_->scan(first, [&](std::string_view key, std::string_view value) {
+    return key.starts_with(prefix) && visit(key.substr(prefix.size()), value);
+  });
+}
+
+void state_table::for_each(const entry_visitor& visit) {
+  const pin pinned{*this};
+  if (groups_) {
+    for (const auto& each : *groups_)
+      each.second.scan({}, [&](std::string_view item, std::string_view value) {
+        visit(each.first, item, value);
+        return true;
+      });
+    return;
+  }
+  std::string prefix;
+  append_integer(prefix, id_);
+  store_.disk_->scan(prefix, [&](std::string_view key, std::string_view value) {
+    if (take_integer(key) != id_) return false;
+    const auto group = take_view(key);
+    visit(group, key, value);
+    return true;
+  });
+}
+
+} // namespace pessoa::sql
