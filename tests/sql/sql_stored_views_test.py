@@ -164,8 +164,9 @@ class Memory(ViewWorld):
         self.ok("topic", "create", "orders", "-p", "2", "-c", "cleanup.policy=compact", "-c", "max.compaction.lag.ms=6000")
         self.put("orders", [(str(i), {"customer": i % 2, "note": f"<{i}>" + "x" * 200}) for i in range(20_000)])
         self.table("customers", [(str(i), {"id": i, "land": "PT"}) for i in range(2)])
-        view = self.insert("""INSERT INTO lands SELECT land AS _key, count(*) AS n, count(DISTINCT note) AS notes
-                              FROM orders o JOIN customers c ON c.id = o.customer GROUP BY land""", "--memory", "1MiB", "--state-dir", self.path("state"))
+        view = self.insert("""INSERT INTO lands SELECT c.land AS _key, count(*) AS n, count(DISTINCT o.note) AS notes
+                              FROM orders o JOIN customers c ON c.id = o.customer GROUP BY 1""",
+                           "--memory", "1MiB", "--state-dir", self.path("state"))
         self.await_results("lands", {"PT": {"n": 20_000, "notes": 20_000}})
         self.until(lambda: files_with(b"<7>x"), "the row is on disk")
         self.put("orders", [("7", None)])
