@@ -1,4 +1,5 @@
 // The answer of a coordinator to a replica that is about to compact.
+#include "schema/cut_offsets.hpp"
 #include "schema/mirror_report.hpp"
 #include "tests/protocol/group_fixture.hpp"
 
@@ -43,6 +44,16 @@ TEST_CASE_METHOD(floors_world, "floors: an offset in an open transaction counts"
   commit_as("g", 0, 9);
   append({encode(offset_pending{"new", at(0), producer_id{1}, offset{3}})});
   CHECK(floors() == floors_by_partition{{at(0), of_group(3, "new")}});
+}
+
+TEST_CASE_METHOD(floors_world, "floors: the cut of a topic's owner holds the records beyond it", "[group]") {
+  const auto beyond = cut_note{cut_note::standing::beyond_cut, 9, 1000}.encode();
+  append({encode(offset_committed{"connect.pg", at(0), offset{4}, no_epoch, beyond}),
+          encode(offset_committed{"connect.pg", at(1), offset{4}, no_epoch, cut_note{}.encode()}),
+          encode(offset_committed{"connect.former", at(0), offset{1}, no_epoch, beyond})});
+  CHECK(floors().empty());
+  topics.owner = "source pg";
+  CHECK(floors() == floors_by_partition{{at(0), {.queue = reader_floor{offset{4}, "connect.pg", true}}}});
 }
 
 TEST_CASE_METHOD(floors_world, "floors: the offsets of mirrors and of source connectors are no positions",

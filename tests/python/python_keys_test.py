@@ -2,8 +2,10 @@
 import asyncio
 import os
 import pickle
+import signal
 import subprocess
 import sys
+import threading
 import time
 from datetime import timedelta
 from pathlib import Path
@@ -11,7 +13,7 @@ from pathlib import Path
 import pytest
 
 import pessoa
-from world import PATIENCE
+from world import PATIENCE, suspend
 
 ROOT = Path(__file__).resolve().parents[2]
 KEYED = {"index.keys": "true", "retention.ms": "-1"}
@@ -83,6 +85,21 @@ def test_a_delay_needs_the_setting_and_then_holds(cluster, topic):
         job.reject()
     queue = admin.describe_queue("q" + topic)
     assert queue.counts.scheduled == 1 and queue.next_due_ms > due * 1000
+
+
+def test_a_delayed_record_waits_for_a_leader_that_has_not_heard_of_the_setting(shared_world, cluster, name):
+    admin, producer = cluster.admin(), cluster.producer()
+    for number, node in enumerate(shared_world.nodes):
+        topic = admin.create_topic(f"{name}-{number}", 3).name
+        for partition in range(3):
+            producer.send(topic, "now", partition=partition).result()
+        suspend(node.process)
+        waking = threading.Timer(0.3, node.process.send_signal, [signal.SIGCONT])
+        waking.start()
+        admin.alter_topic(topic, config={"index.due": "true"})
+        sent = [producer.send(topic, "later", partition=partition, delay=60) for partition in range(3)]
+        waking.join()
+        assert [each.result().offset for each in sent] == [1, 1, 1]
 
 
 def test_a_seek_keeps_scheduled_jobs_unless_it_is_told_to_drop_them(cluster, topic):
