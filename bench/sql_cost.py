@@ -8,6 +8,7 @@ import subprocess
 import time
 
 from select_cost import compare_selects
+from view_cost import measure_views
 from world import BINARY, World
 
 SHOPS, START_MS, WINDOW_MS = 100, 1_767_607_200_000, 60_000
@@ -107,6 +108,7 @@ def main() -> None:
     parser.add_argument("--builds", metavar="PESSOA", help="instead, compare SQL over streams and tables with that of another build")
     parser.add_argument("--memory", type=int, metavar="MIB", help="measure oversized queries instead; needs GNU time")
     parser.add_argument("--selects", action="store_true", help="instead, compare queries that end with DuckDB, and with --other")
+    parser.add_argument("--views", action="store_true", help="instead, measure views; --memory is then that of their test of spilling (32)")
     options = parser.parse_args()
     world = World()
     world.setUp()
@@ -114,6 +116,8 @@ def main() -> None:
         world.start()
         if options.selects:
             return compare_selects(world, options.records, options.rounds, options.other)
+        if options.views:
+            return measure_views(world, options.records, options.rounds, options.memory or 32)
         results = write_orders(world, options.records)
         if options.memory:
             measure_memory(world, options.memory)
