@@ -47,16 +47,26 @@ std::shared_ptr<const connect::definition> define_totals(world& of, client_proce
                                   2,
                                   std::nullopt,
                                   {{"cleanup.policy", "compact"},
-                                   {"segment.ms", "1000"},
+                                   {"segment.ms", "200"}, {"min.cleanable.dirty.ratio", "0.01"},
                                    {"message.timestamp.after.max.ms", std::to_string(INT64_MAX)}}},
                                  totals_statement};
-  return std::make_shared<connect::definition>(define_view(
+  auto out = std::make_shared<connect::definition>(define_view(
       stored, std::make_shared<view::view_driver>(in.core(), in.config(), std::move(setup), nullptr)));
+  // A standby that lags is in the middle of an old step when it takes over.
+  if (chance(of.random().knobs, 50))
+    out->stand_by = [&of, advance = out->stand_by, lags = false]() mutable -> client::result<bool> {
+      if (lags && !chance(of.random().workload, 10)) return false;
+      auto is_current = advance();
+      lags = lags || (is_current && *is_current);
+      return is_current;
+    };
+  return out;
 }
 
 client::client_config reading_committed(client::client_config config) {
   config.read_committed = true;
   config.reset = client::offset_reset::none;
+  config.partition_fetch_bytes_max = config.fetch_ahead_bytes_max = 256;
   return config;
 }
 
@@ -64,8 +74,9 @@ client::client_config reading_committed(client::client_config config) {
 
 class view_application::reader final : public hosted_worker {
 public:
-  reader(view_application& of, client_process& in)
-      : of_(of), cluster_(in.core(), reading_committed(in.config())), life_(live()) {}
+  // A slow one reads the whole topic for each step, so that compaction overtakes it.
+  reader(view_application& of, client_process& in, bool is_slow)
+ : of_(of), is_slow_(is_slow), cluster_(in.core(), reading_committed(in.config())), life_(live()) {}
 
   std::optional<client::result<void>> step() override {
     cluster_.begin_step();
@@ -85,7 +96,8 @@ private:
   client::routine<void> follow() {
     PESSOA_AWAIT_TRY(const auto topic, find_topic(cluster_, totals_topic));
     std::map<int64_t, int64_t> results;
-    const view::step_reader::visitor note = [&results](size_t /*input*/, const client::received& record) {
+    const view::step_reader::visitor note = [this, &results](size_t /*input*/, const client::received& record) {
+      if (is_slow_ && chance(of_.world_.random().workload, 80)) return false;
       const auto key = std::stoll(std::string{record.key.value_or("")});
       results.erase(key);
       if (const auto row = record.value)
@@ -93,25 +105,28 @@ private:
       return true;
     };
     for (view::step_reader steps{cluster_, {topic.info}, note};;) {
+      const auto commit_before = of_.shown_commit_;
       PESSOA_AWAIT_CHECK(steps.read_step());
-      of_.check(results);
+      of_.check(results, commit_before);
+      if (is_slow_) co_return client::result<void>{};
     }
   }
 
   view_application& of_;
+  bool is_slow_;
   client::cluster_access cluster_;
   bool is_stopped_ = false;
   client::routine<void> life_;
 };
 
-void view_application::check(std::map<int64_t, int64_t> results) {
+void view_application::check(std::map<int64_t, int64_t> results, int64_t commit_before) {
   const auto shown = results.extract(commit_key);
   const auto commit = shown ? shown.mapped() : 0;
-  if (commit < shown_commit_)
-    return world_.fail(exact, joined("the view has gone back from commit ", shown_commit_, " to ", commit));
+  if (commit < commit_before)
+    return world_.fail(exact, joined("the view has gone back from commit ", commit_before, " to ", commit));
   if (results != bank_.totals_at(commit))
     return world_.fail(exact, joined("the view's totals are not those of commit ", commit));
-  checked_cuts_ += std::exchange(shown_commit_, commit) < commit ? 1 : 0;
+  shown_commit_ = std::max(shown_commit_, commit);
 }
 
 void view_application::start() {
@@ -121,14 +136,16 @@ void view_application::start() {
   const auto launch_view = [this](client_process& in, sim_disk& disk, const line_log& log) {
     return host_connectors(world_, in, {define_totals(world_, in, disk, log)}, log);
   };
-  const auto launch_reader = [this](client_process& in, sim_disk& /*disk*/, const line_log& /*log*/) {
-    return std::make_unique<reader>(*this, in);
-  };
-  hosts_.emplace_back(world_, settings_, 3, worker_kind{"bank worker", "10.0.12.", complete, launch_source});
+  auto& sources = hosts_.emplace_back(world_, settings_, 3, worker_kind{"bank worker", "10.0.12.", complete, launch_source});
+  if (chance(world_.random().knobs, 70)) sources.calm();
   hosts_.emplace_back(world_, settings_, worker_count_,
                       worker_kind{"view worker", "10.0.13.", complete, launch_view});
-  hosts_.emplace_back(world_, settings_, 1, worker_kind{"view reader", "10.0.14.", complete, launch_reader})
-      .calm();
+  for (const bool is_slow : {false, true}) {
+    const auto launch_reader = [this, is_slow](client_process& in, sim_disk& /*disk*/, const line_log& /*log*/) {
+      return std::make_unique<reader>(*this, in, is_slow);
+    };
+    hosts_.emplace_back(world_, settings_, 1, worker_kind{is_slow ? "slow view reader" : "view reader", is_slow ? "10.0.15." : "10.0.14.", complete, launch_reader}).calm();
+  }
 }
 
 void view_application::stop() {

@@ -1,4 +1,4 @@
-// A view in a run: the real workers of a source and of the view, and a reader that checks the view at its cuts.
+// A view in a run: the real workers of a source and of the view, and readers that check the view at its cuts.
 //
 //   bank -> source -> accounts, commits -> view -> totals -> reader
 #pragma once
@@ -26,12 +26,12 @@ public:
   // The part that has not finished since stop().
   [[nodiscard]] std::optional<std::string> open() const;
   void end() { hosts_.clear(); }
-  [[nodiscard]] uint64_t checked_cuts() const { return checked_cuts_; }
+  [[nodiscard]] uint64_t shown_commits() const { return static_cast<uint64_t>(shown_commit_); }
 
 private:
   class reader;
 
-  void check(std::map<int64_t, int64_t> results);
+  void check(std::map<int64_t, int64_t> results, int64_t commit_before);
   [[nodiscard]] bool has_caught_up() const {
     return shown_commit_ > 0 && shown_commit_ == bank_.last_commit();
   }
@@ -43,7 +43,6 @@ private:
   memory_bank bank_;
   std::list<worker_hosts> hosts_;
   int64_t shown_commit_ = 0;
-  uint64_t checked_cuts_ = 0;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 
