@@ -95,11 +95,12 @@ sql::query_failure fail_misspelling(const std::string& topic, const sql::misspel
 
 bool is_in_other_branch(const sql::plan& of, size_t source, size_t slot,
                         const std::function<bool(size_t source, size_t slot)>& has_member) {
-  const auto column = of.sources[source].fields[slot].use.union_column;
-  for (size_t other = 0; column && other < of.sources.size(); ++other)
-    for (size_t i = 0; other != source && i < of.sources[other].fields.size(); ++i)
+  const auto* choice = of.sources[source].fields[slot].use.choice;
+  for (size_t other = 0; choice != nullptr && other < of.sources.size(); ++other)
+    for (size_t i = 0; i < of.sources[other].fields.size(); ++i)
       if (const auto& each = of.sources[other].fields[i];
-          each.use.union_column == column && (each.described != nullptr || has_member(other, i)))
+          (other != source || i != slot) && each.use.choice == choice
+          && (each.described != nullptr || has_member(other, i)))
         return true;
   return false;
 }

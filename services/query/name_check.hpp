@@ -16,7 +16,7 @@ client::result<void> check_member_names(const client::cluster& cluster, const pl
                                         schemas::record_decoding& decoding,
                                         const std::function<bool()>& goes_on);
 
-// Whether the field is a member of a union's star, and a description or `has_member` knows it in another branch.
+// Whether the field is a member of a union's star or of a choice, and a description or `has_member` knows it in another branch.
 bool is_in_other_branch(const sql::plan& of, size_t source, size_t slot,
                         const std::function<bool(size_t source, size_t slot)>& has_member);
 

@@ -78,14 +78,25 @@ private:
 
   // Of a member, and of those with which it is matched.
   sql::member_content find_content(size_t source, const sql::field& member) {
-    const std::pair place{source, plan_.sources[source].slot_of(member).value_or(0)};
+    const sql::field_place place{source, plan_.sources[source].slot_of(member).value_or(SIZE_MAX)};
     for (const auto& linked : planned_.plan->links)
       if (member.use.is_matched && std::ranges::count(linked.places, place) > 0) {
         if (!linked.root->has_numbers) decide_spellings(linked, &member);
         return linked.root->has_numbers == true ? sql::member_content::numbers_or_times
                                                 : sql::member_content::other;
       }
+    for (const auto& linked : plan_.parts)
+      if (std::ranges::contains(linked.places, place)) return decide_empty_text(linked);
     return content_in(source, member);
+  }
+
+  sql::member_content decide_empty_text(const sql::linked_parts& linked) {
+    auto content = sql::member_content::nothing;
+    for (const auto& [source, slot] : linked.places)
+      content = std::max(content, content_in(source, plan_.sources[source].fields[slot]));
+    for (const auto& each : linked.uses)
+      each->is_never_empty = content == sql::member_content::numbers_or_times;
+    return content;
   }
 
   // `padded`: the member that has a number with needless zeros; null if a constant has them.

@@ -97,5 +97,9 @@ pessoa_library(pessoa_sql
     evaluator/typed_operations.cpp
     evaluator/array_cells.cpp
     planner/subscripts.cpp
+    evaluator/composites.cpp
+    evaluator/mixed_types.cpp
+    execution/part_values.cpp
+    planner/row_scope_parts.cpp
   LINK pessoa_types_columns pessoa_types_forms pessoa_types_zones pessoa_client
   PRIVATE_LINK pessoa_types_md5 pessoa_pg_query pessoa_re2 Boost::headers fmt::fmt)

@@ -10,6 +10,8 @@ from table_world import TableWorld
 
 DOCUMENTS = ['{"b": 1, "aa": {"y": [1.50], "x": null}, "c": "b"}', '{"b": {"z": 2}, "": "é\\n"}', '["b", 1, ["b"], "c", null]', "[]", "{}",
              '"b"', "7", "true", None]
+SPELLINGS = ["[1]", "[1.0]", '["1"]', "[9]", "[10]", "[1, null]", '{"a": 1, "b": [2]}', '{"b": [2.0], "a": 1}', '{"aa": true}', None]
+NUMBER_LISTS = ["{1,2}", "{1.0,2.00}", "{{1,2}}", "{NaN,NULL}", "{}", None]
 TIMES = ["2024-01-31 10:00Z", "2024-02-29 23:30Z", "2026-02-28 01:30Z", "1969-12-31 12:00Z", None]
 SPANS = ["1 month", "-1 year -2 mons +3 days -04:05:06", "13 months -1 day", "30 days", "100 years 0.5 seconds", "0", None]
 
@@ -27,7 +29,18 @@ class AgainstPostgres(CapturedWorld):
         self.create("arrays", "oks bool[], prices numeric(5, 2)[], times timestamptz(3)[], docs jsonb[]",
                     [("{t,f}", "{1.1,NaN}", '{"2026-01-05 10:00Z"}', r'{"{\"a\": \"}\"}","[1]"}'),
                      ("{f,NULL}", "{2,3}", "{infinity}", "{}")])
+        self.create("pairs", "a jsonb, b jsonb, ns numeric[], ms numeric[]",
+                    [(*documents, *lists) for documents, lists in zip(itertools.product(SPELLINGS, repeat=2),
+                                                                      itertools.cycle(itertools.product(NUMBER_LISTS, repeat=2)))])
+        self.create("mixed", "c char(4), t text, v varchar(9), day date, at timestamp, tz timestamptz, b bytea",
+                    itertools.product(["ab", None], ["ab ", None], ["ab"], ["2026-03-29", "infinity", None], ["2026-03-29", None],
+                                      ["2026-03-28 23:00Z"], [r"\x00ff"]))
         self.follow()
+        with self.subTest("values"):
+            self.compare("pairs", ["a = b", "a < b", "a >= b", "a = '[1.00]'", "greatest(a, b) = a", "ns = ms", "ns = '{1,2.0}'",
+                                   "coalesce(ns, ARRAY[1.0, 2]) IS DISTINCT FROM ms"])
+            self.compare("mixed", ["coalesce(c, t, v) = 'ab'", "length(coalesce(t, c))", "CASE WHEN id > 5 THEN c ELSE t END", "ARRAY[v, c]",
+                                   "coalesce(day, at)", "least(day, at, tz)", "coalesce(at, day, tz) = tz", "b || b || 'a'"], "Europe/Berlin")
         with self.subTest("operators"):
             self.compare("docs", ["a::jsonb || b", """a::jsonb || '{"b": 0}'""", """'["x"]'::jsonb || a""", """a::jsonb || '"x"'""",
                                   "a - 'b'", "a - ARRAY['b', 'c']", "a - '{aa,c}'::text[]", "a::jsonb - 0", "a::jsonb - -2", "a::jsonb - 9",

@@ -338,6 +338,40 @@ TEST_CASE("view: without a described key, a join keeps the first table's key whi
   CHECK(followed.results == keyed_texts{{"p", R"({"x":6})"}});
 }
 
+TEST_CASE("view: the elements of a list follow the rules for fields") {
+  running_view followed{
+      "SELECT i.p AS price, count(i.n) AS known, sum(i.n) FROM a, unnest(items) i GROUP BY 1"};
+  followed.put("a", "1", R"({"items":[{"p":"5.00","n":""},{"p":"5","n":"3"}]})");
+  followed.step();
+  CHECK(followed.results == keyed_texts{{R"({"price":"5.00"})", R"({"price":"5.00","known":1,"sum":3})"}});
+  followed.put("a", "1", std::nullopt);
+  followed.step();
+  CHECK(followed.results.empty());
+}
+
+TEST_CASE("view: objects match by value") {
+  running_view followed{"SELECT a.doc, count(*) FROM a JOIN b ON a.doc = b.doc GROUP BY 1"};
+  followed.put("a", "1", R"({"doc":{"y":1.0,"x":2}})");
+  followed.put("b", "1", R"({"doc":{"x":2,"y":1}})");
+  followed.put("a", "2", R"({"doc":{"x":2.00,"y":1}})");
+  followed.step();
+  CHECK(followed.results
+        == keyed_texts{{R"({"doc":{"y":1.0,"x":2}})", R"({"doc":{"y":1.0,"x":2},"count":2})"}});
+  followed.put("b", "1", std::nullopt);
+  followed.step();
+  CHECK(followed.results.empty());
+}
+
+TEST_CASE("view: only a statement that stores nothing compares arrays by value") {
+  const auto finds_equal = [](const std::string& statement) {
+    const auto planned = plan_select(statement, std::nullopt);
+    const values columns{json_tree{"[1]"}, json_tree{"[1.0]"}};
+    return (*planned)->columns.front().value.holds({columns.data()});
+  };
+  CHECK(finds_equal("SELECT x = y AS same FROM a"));
+  CHECK_FALSE(finds_equal("INSERT INTO out SELECT x = y AS same FROM a"));
+}
+
 TEST_CASE("view: two results with one _key are an error") {
   running_view followed{"SELECT a.k AS _key, a.x FROM a JOIN b ON b.k = a.k"};
   followed.put("b", "q", R"({"k":1})");

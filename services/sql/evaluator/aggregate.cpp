@@ -1,8 +1,10 @@
 #include "services/sql/evaluator/aggregate.hpp"
 
+#include "services/sql/evaluator/composites.hpp"
 #include "services/sql/evaluator/described_members.hpp"
 #include "services/sql/evaluator/integer_division.hpp"
 #include "services/sql/evaluator/json_values.hpp"
+#include "services/sql/evaluator/mixed_types.hpp"
 #include "services/sql/evaluator/operators.hpp"
 #include "services/sql/evaluator/text_functions.hpp"
 #include "services/sql/values/comparison.hpp"
@@ -63,7 +65,8 @@ aggregate::function aggregate::function_of(const std::string& name) {
 aggregate::aggregate(const syntax& node, const expression_compiler& compiler, bool has_integer_sums)
     : function_(function_of(node.name)),
       is_distinct_(node.is_distinct && function_ != function::min && function_ != function::max),
-      keeps_inputs_(keeps_all_inputs(node)), zone_(compiler.zone()) {
+      keeps_inputs_(keeps_all_inputs(node)), orders_composites_(compiler.rules() >= rule_set::fourth),
+      zone_(compiler.zone()) {
   const auto count = node.argument_count();
   if (function_ == function::text && count != 2)
     throw refusal{node.position, "string_agg takes two arguments",
@@ -72,22 +75,31 @@ aggregate::aggregate(const syntax& node, const expression_compiler& compiler, bo
     throw refusal{node.position, node.name + " takes one argument", "write " + node.name + "(amount)"};
   argument_ = count == 0 ? make_constant(type::boolean, true) : compiler.compile(node.arguments[0]);
   if (node.name.starts_with("bool_")) argument_ = compiler.coerce(std::move(argument_), type::boolean);
-  if (function_ == function::text) {
-    argument_ = compiler.coerce(std::move(argument_), type::text);
-    separator_ = compiler.compile_as(node.arguments[1], type::text);
-  }
+  if (function_ == function::text) compile_text(node, compiler);
   if (function_ == function::any) integer_bits_ = argument_.integer_bits;
   if (function_ <= function::max && function_ != function::count)
     compile_total(node, compiler, has_integer_sums);
   if (argument_.of == type::literal) argument_.of = type::text;
   if (function_ >= function::list) compile_order(node, compiler);
   if (function_ == function::list) compile_list(node, compiler);
-  if (is_distinct_) argument_ = as_key(std::move(argument_), zone_);
+  if (is_distinct_) argument_ = as_key(std::move(argument_), compiler);
   if (node.has_filter) filter_ = compiler.compile_as(node.arguments.back(), type::boolean);
+}
+
+void aggregate::compile_text(const syntax& node, const expression_compiler& compiler) {
+  if (is_bytes(argument_, compiler)) {
+    joined_type_ = argument_.described;
+    separator_ = raw_bytes_beside(compiler.compile(node.arguments[1]), argument_, compiler);
+    argument_ = make_raw_bytes(std::move(argument_), compiler);
+  } else {
+    argument_ = compiler.coerce(std::move(argument_), type::text);
+    separator_ = compiler.compile_as(node.arguments[1], type::text);
+  }
 }
 
 // Its elements are spelt as JSON, and keep their type.
 void aggregate::compile_list(const syntax& node, const expression_compiler& compiler) {
+  note_part(list_members_, path_step::any_element(), argument_);
   const auto element = element_description(argument_);
   const bool has_family = family_of(argument_) != type_family::none;
   if (argument_.of != type::member || argument_.described)
@@ -95,7 +107,7 @@ void aggregate::compile_list(const syntax& node, const expression_compiler& comp
   if (has_family) argument_.described = element;
   auto list = *array_type_of(element.get());
   if (node.name != "array_agg") list.name.clear();
-  list_type_ = std::make_shared<const types::data_type>(std::move(list));
+  joined_type_ = std::make_shared<const types::data_type>(std::move(list));
 }
 
 // As in PostgreSQL, DISTINCT sorts.
@@ -131,7 +143,7 @@ void aggregate::compile_total(const syntax& node, const expression_compiler& com
 }
 
 type aggregate::result_type() const {
-  if (function_ == function::list) return type::member;
+  if (joined_type_) return type::member;
   return function_ == function::count || sums_integers_ ? type::bigint : argument_.of;
 }
 
@@ -159,6 +171,7 @@ value aggregate::input_of(const row& in) const {
   if (function_ == function::any) return input;
   // A number with too many digits must fail here, where the record can still be skipped.
   if (std::holds_alternative<json_number>(input)) std::ignore = sort_key(input, zone_);
+  if (std::holds_alternative<json_tree>(input)) std::ignore = sort_key_of(input);
   return input;
 }
 
@@ -200,7 +213,8 @@ bool aggregate::is_better(const value& candidate, const value& best) const {
 }
 
 value aggregate::sort_key_of(const value& member) const {
-  return order_ ? order_->sort_key(member) : sort_key(member, zone_);
+  if (order_) return order_->sort_key(member);
+  return orders_composites_ ? sort_key_by_value(member, zone_) : sort_key(member, zone_);
 }
 
 value aggregate::result_of_inputs(const accumulator& state) const {
@@ -236,7 +250,8 @@ value aggregate::result_of_inputs(const accumulator& state) const {
     }
   }
   if (total.count == 0 || function_ < function::list) return result_of_total(total);
-  return function_ == function::list ? value{json_tree{std::move(text += ']')}} : value{std::move(text)};
+  if (function_ == function::list) return json_tree{std::move(text += ']')};
+  return joined_type_ ? spell_bytes(text, *joined_type_) : std::move(text);
 }
 
 value aggregate::result_of(const accumulator& state) const {

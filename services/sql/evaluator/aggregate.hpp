@@ -40,10 +40,10 @@ public:
 
   [[nodiscard]] type result_type() const;
   // The members whose value the result may be.
-  [[nodiscard]] member_uses members() const { return passes_value_on() ? argument_.members : member_uses{}; }
+  [[nodiscard]] member_uses members() const { return passes_value_on() ? argument_.members : list_members_; }
   // The type of the result, if that is a member, and if it is known.
   [[nodiscard]] std::shared_ptr<const types::data_type> described() const {
-    return passes_value_on() ? argument_.described : list_type_;
+    return passes_value_on() ? argument_.described : joined_type_;
   }
   // Of count(DISTINCT x) and its like; null for the others.
   [[nodiscard]] const expression* distinct_argument() const { return is_distinct_ ? &argument_ : nullptr; }
@@ -57,6 +57,7 @@ private:
   static function function_of(const std::string& name);
   void compile_total(const syntax& node, const expression_compiler& compiler, bool has_integer_sums);
   void compile_list(const syntax& node, const expression_compiler& compiler);
+  void compile_text(const syntax& node, const expression_compiler& compiler);
   void compile_order(const syntax& node, const expression_compiler& compiler);
   [[nodiscard]] bool passes_value_on() const {
     return function_ != function::count && function_ < function::list;
@@ -73,11 +74,12 @@ private:
   [[nodiscard]] value sort_key_of(const value& member) const;
 
   function function_;
-  bool is_distinct_, keeps_inputs_, sums_integers_ = false;
+  bool is_distinct_, keeps_inputs_, orders_composites_, sums_integers_ = false;
   expression argument_;
   std::optional<expression> filter_, separator_;
   sort_keys input_order_;
-  std::shared_ptr<const types::data_type> list_type_;
+  std::shared_ptr<const types::data_type> joined_type_; // of a list, or of joined bytes
+  member_uses list_members_;
   types::time_zone zone_;
   std::optional<cell_type> order_; // of the min or max of a described member
   int32_t integer_bits_ = 0;

@@ -93,7 +93,7 @@ expression compile_cast(const syntax& node, expressions arguments, const express
   // A member is a number however it is written; text must spell an integer, as in PostgreSQL.
   const bool needs_digits = target.of == type::bigint && (from == type::text || from == type::literal);
   const converter to_type{arguments[0], target.of, compiler.zone()};
-  auto cast = make_strict(target.of, std::move(arguments), [=, max = target.max](auto& given) -> value {
+  auto cast = make_strict(target.of, arguments, [=, max = target.max](auto& given) -> value {
     auto operand = as_spelt(std::move(given[0]));
     if (to_type.to == type::bigint && !needs_digits)
       if (const auto word = to_text(operand); word == "true" || word == "false")
@@ -111,7 +111,7 @@ expression compile_cast(const syntax& node, expressions arguments, const express
     return limits && !is_null(out) ? (*limits)(std::get<decimal>(out)) : out;
   });
   if (target.of == type::bigint) cast.integer_bits = target.max > INT32_MAX ? 64 : 32;
-  return cast;
+  return target.of == type::text ? with_parts_of(arguments, std::move(cast), compiler) : cast;
 }
 
 } // namespace pessoa::sql

@@ -1,7 +1,7 @@
 #include "services/sql/evaluator/described_members.hpp"
 
-#include "schema/base/crypto.hpp"
 #include "schema/base/joined.hpp"
+#include "services/sql/evaluator/composites.hpp"
 #include "services/sql/evaluator/integer_division.hpp"
 #include "services/sql/evaluator/member_links.hpp"
 #include "services/sql/evaluator/operators.hpp"
@@ -10,6 +10,7 @@
 
 #include <algorithm>
 #include <tuple>
+#include <utility>
 
 namespace pessoa::sql {
 
@@ -234,6 +235,19 @@ std::shared_ptr<const types::data_type> element_description(const expression& of
   return of.of == type::null ? nullptr : make_type(computed_type(of.of));
 }
 
+const types::described_column* find_part(const types::data_type& holder, const path_step& step) {
+  if (holder.kind == types::data_kind::record && !step.index) {
+    const auto found = std::ranges::find(holder.parts, step.name, &types::described_column::name);
+    return found != holder.parts.end() ? &*found : nullptr;
+  }
+  if (step == path_step::any_leaf() && holder.kind == types::data_kind::list
+      && holder.parts.at(0).type.kind == types::data_kind::list)
+    return find_part(holder.parts.front().type, step);
+  return holder.kind == (step.index ? types::data_kind::list : types::data_kind::map) && !holder.parts.empty()
+             ? &holder.parts.front()
+             : nullptr;
+}
+
 bool keeps_order(const std::vector<std::string>& labels, const std::vector<std::string>& more) {
   auto next = more.begin();
   return std::ranges::all_of(labels, [&](const std::string& label) {
@@ -309,13 +323,13 @@ void typed_comparison::make_keys(expression& left, expression& right) const {
 
 // -- keys ---
 
-expression as_key(expression of, const types::time_zone& zone) {
+expression as_key(expression of, const expression_compiler& compiler) {
   if (family_of(of) == type_family::none) {
     link_members(of);
-    return of;
+    return with_composite_keys(std::move(of), compiler);
   }
   note_type_use(of, false);
-  respell(of, {of.described, zone});
+  respell(of, {of.described, compiler.zone()});
   return of;
 }
 
@@ -334,7 +348,7 @@ expression as_sort_key(expression of, const types::time_zone& zone) {
   if (const auto order = order_of(of, zone))
     wrap(of, [type = *order](const value& cell) { return type.sort_key(cell); });
   else if (of.of == type::member)
-    wrap(of, [zone](const value& cell) { return sort_key(cell, zone); });
+    wrap(of, [zone](const value& cell) { return sort_key_by_value(cell, zone); });
   return of;
 }
 
@@ -368,7 +382,7 @@ expression clock_as_interval(expression of) {
 
 expression make_byte_count(expression of, const expression_compiler& compiler) {
   note_type_use(of, false);
-  const auto described = of.described;
+  const auto described = std::exchange(of.described, nullptr);
   return make_strict(
       type::bigint, {compiler.coerce(std::move(of), type::text)}, [described](auto& given) -> value {
         const std::string_view text = std::get<std::string>(given[0]);
@@ -381,11 +395,11 @@ expression make_byte_count(expression of, const expression_compiler& compiler) {
 
 expression make_raw_bytes(expression of, const expression_compiler& compiler) {
   note_type_use(of, false);
-  const cell_type bytes{of.described, {}};
+  const cell_type bytes{std::exchange(of.described, nullptr), {}};
   return make_strict(type::text, {compiler.coerce(std::move(of), type::text)}, [bytes](auto& given) -> value {
-    const auto hex = bytes.read(given[0]);
-    if (!hex) throw data_error{describe(given[0]) + " is no value of the type bytes"};
-    return parse_hex(to_text(*hex).substr(2)).value();
+    auto raw = bytes.read_raw_bytes(given[0]);
+    if (!raw) throw data_error{describe(given[0]) + " is no value of the type bytes"};
+    return std::move(*raw);
   });
 }
 

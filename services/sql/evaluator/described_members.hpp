@@ -16,6 +16,9 @@ types::data_type computed_type(type of);
 // That of its values as elements of a list. Null unless it decides how they compare.
 std::shared_ptr<const types::data_type> element_description(const expression& of);
 
+// Null unless the type has that part.
+const types::described_column* find_part(const types::data_type& holder, const path_step& step);
+
 // Whether `more` has all the labels, in their order.
 bool keeps_order(const std::vector<std::string>& labels, const std::vector<std::string>& more);
 
@@ -44,7 +47,7 @@ private:
 };
 
 // For GROUP BY and DISTINCT: the same values, with the normal spellings by which they match.
-expression as_key(expression of, const types::time_zone& zone);
+expression as_key(expression of, const expression_compiler& compiler);
 // For ORDER BY: values for compare().
 expression as_sort_key(expression of, const types::time_zone& zone);
 // For min, max, greatest and least. None if it is not described.

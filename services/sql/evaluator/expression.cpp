@@ -1,6 +1,7 @@
 #include "services/sql/evaluator/expression.hpp"
 
 #include "services/sql/evaluator/described_members.hpp"
+#include "services/sql/evaluator/mixed_types.hpp"
 #include "services/sql/evaluator/operators.hpp"
 #include "services/types/time_text.hpp"
 
@@ -170,6 +171,11 @@ expression expression_compiler::spell_time(expression from) const {
 expression expression_compiler::coerce(expression from, type to) const {
   if (from.of == to || !is_typed(to)) return from;
   from.note_conversion(to);
+  if (to == type::text && is_bytes(from, *this))
+    throw refusal{from.position,
+                  (from.label.empty() ? "this value" : from.label)
+                      + " has the type bytes, where text is needed",
+                  "cast it with ::text to use its spelling"};
   if (to == type::text) from = without_padding(std::move(from));
   if (is_typed(from.of) && !(is_number(from.of) && is_number(to))
       && !(from.of == type::date && to == type::timestamp))

@@ -20,7 +20,10 @@ namespace pessoa::sql {
 // The values of each source. A null pointer gives NULL in all columns, as a left join without a match does.
 using row = std::array<const value*, sources_max>;
 
-// The compiler's findings about one member of a source, or about a constant that stands in for members.
+struct member_use;
+using member_uses = std::vector<std::shared_ptr<member_use>>;
+
+// The compiler's findings about one member of a source, or about a value that stands in for members.
 struct member_use {
   bool is_converted = false; // to a type other than text
   bool is_read_as_text = false;
@@ -35,17 +38,21 @@ struct member_use {
   std::set<std::string, std::less<>> bounds; // the plain text with which it is compared by size
   // Of those, the ones in x >= b or x < b, and the ones in x <= b or x > b.
   std::set<std::string, std::less<>> range_starts, range_ends;
-  bool is_never_empty = false; // the statement makes its empty text NULL
+  bool is_never_empty =
+      false; // its empty text is NULL, by the statement; or by its other values, see linked_parts
   // A described type decides a result, and also by its order. Such a use leaves none of the findings above.
   bool uses_type = false, uses_order = false;
   std::shared_ptr<member_use>
       parent; // see member_links.hpp; null in the root, which speaks for all that are linked
-  std::optional<size_t> union_column; // of which it is one branch, as a member of a star
+  const member_use* choice =
+      nullptr; // the same for the members of which any may have a name, as a union's branches
+  // -- of JSON that the statement builds ---
+  member_uses copied;                                   // it has the parts of these
+  std::vector<std::pair<path_step, member_uses>> parts; // or it has these members as its parts
   // -- of a root ---
   std::set<std::string> stand_ins; // the constants that are numbers, as in coalesce(price, '0.00')
   std::optional<bool> has_numbers; // decided once, before it matters; never under the first rules
 };
-using member_uses = std::vector<std::shared_ptr<member_use>>;
 
 struct expression {
   type of = type::null;

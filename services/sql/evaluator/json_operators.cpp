@@ -29,7 +29,8 @@ expression compile_arrow(const syntax& node, expressions arguments, const expres
     each->is_read_as_json = true;
   // Text must be JSON. A field's string may be, as in a cell of CSV. The result of -> is a JSON string, which has no parts.
   const bool is_text = holder.of != type::member,
-             may_be_text = !node.arguments[0].is_operation("->") && !is_json(holder);
+             may_be_text = !node.arguments[0].is_operation("->")
+                           && !node.arguments[0].is_operation(member_operation) && !is_json(holder);
   const auto subject = holder.label.empty() ? "the left side of " + node.name : holder.label;
   const bool gives_text = node.name == "->>";
   const auto described = !gives_text && is_json(holder) ? json_type() : nullptr;

@@ -172,7 +172,7 @@ struct similar_member_finder {
     if (found || parent > wanted.size()
         || (wanted[parent - 1].index != step.index
             && !(step.index && wanted[parent - 1].index == path_step::any_index))
-        || !are_similar(wanted[parent - 1].name, step.name))
+        || (!step.index && !are_similar(wanted[parent - 1].name, step.name)))
       return 0;
     path.resize(parent - 1);
     path.push_back(step);
@@ -256,6 +256,16 @@ named_values members_of(const std::string& object) {
   member_lister lister;
   json_walk{object, buffer, lister, member_lister::object}.run("a value");
   return std::move(lister.out);
+}
+
+named_values in_jsonb_order(named_values members) {
+  const auto place = [](const auto& each) {
+    return std::pair{each.first.size(), std::string_view{each.first}};
+  };
+  std::ranges::reverse(members);
+  std::ranges::stable_sort(members, {}, place);
+  members.erase(std::ranges::unique(members, {}, place).begin(), members.end());
+  return members;
 }
 
 values elements_of(const std::string& array) {

@@ -46,7 +46,9 @@ using named_values = std::vector<std::pair<std::string, value>>;
 named_values members_of(const std::string& object);
 // The reverse, on one line.
 std::string object_of(const named_values& members);
-// The same two for an array.
+// Shorter names come first, and of two members with one name the last counts.
+named_values in_jsonb_order(named_values members);
+// The first two for an array.
 values elements_of(const std::string& array);
 std::string array_of(const values& elements);
 

@@ -29,6 +29,13 @@ expression marked_as_json(expression of) {
   return of;
 }
 
+// An empty use stands for values that are not those of a field without a type.
+member_uses untyped_members(const expression& of) {
+  if (of.members.empty() || (of.described && of.described->kind != types::data_kind::json))
+    return {std::make_shared<member_use>()};
+  return of.members;
+}
+
 // None unless the text is one JSON value.
 std::optional<value> try_json(const std::string& text) {
   try {
@@ -49,14 +56,8 @@ value parse_json(const std::string& text) {
 
 value as_jsonb(value of);
 
-// Shorter names come first, and of two members with one name the last counts.
 value make_sorted_object(named_values members) {
-  const auto place = [](const auto& each) {
-    return std::pair{each.first.size(), std::string_view{each.first}};
-  };
-  std::ranges::reverse(members);
-  std::ranges::stable_sort(members, {}, place);
-  members.erase(std::ranges::unique(members, {}, place).begin(), members.end());
+  members = in_jsonb_order(std::move(members));
   for (auto& each : members)
     each.second = as_jsonb(std::move(each.second));
   return make_tree(object_of(members));
@@ -121,6 +122,13 @@ expression compile_builder(const syntax& node, expressions arguments, const expr
   if (is_object && arguments.size() % 2 != 0)
     throw refusal{node.position, node.name + " takes a value for each name",
                   "write " + node.name + "('id', id, 'name', name)"};
+  member_uses built;
+  for (size_t i = is_object ? 1 : 0; i < arguments.size() && compiler.rules() >= rule_set::fourth;
+       i += is_object ? 2 : 1)
+    if (!is_object)
+      note_part(built, path_step::any_element(), arguments[i]);
+    else if (arguments[i - 1].is_constant)
+      note_part(built, {to_text(arguments[i - 1].evaluate({}))}, arguments[i]);
   for (auto& each : arguments)
     each = to_json(std::move(each), compiler);
   auto evaluate = [arguments = std::move(arguments), is_object,
@@ -138,7 +146,7 @@ expression compile_builder(const syntax& node, expressions arguments, const expr
     auto tree = make_tree(std::move(out += is_object ? '}' : ']'));
     return sorts ? as_jsonb(std::move(tree)) : tree;
   };
-  return marked_as_json({type::member, std::move(evaluate)});
+  return marked_as_json({.of = type::member, .evaluate = std::move(evaluate), .members = std::move(built)});
 }
 
 // Objects merge. Anything else is an array, or its one element.
@@ -245,15 +253,29 @@ bool may_be_json_tree(const expression& of) {
          && (!of.described || of.described->kind == types::data_kind::json || is_json_tree(of));
 }
 
+expression with_parts_of(const expressions& operands, expression out, const expression_compiler& compiler) {
+  if (compiler.rules() < rule_set::fourth) return out;
+  out.members = {std::make_shared<member_use>()};
+  for (const auto& each : operands)
+    out.members.front()->copied.append_range(untyped_members(each));
+  return out;
+}
+
+void note_part(member_uses& built, path_step step, const expression& part) {
+  if (built.empty()) built.push_back(std::make_shared<member_use>());
+  built.front()->parts.emplace_back(std::move(step), untyped_members(part));
+}
+
 expression to_json(expression of, const expression_compiler& compiler) {
   const auto described = of.of == type::member ? of.described : nullptr;
   if (described && described->kind != types::data_kind::json)
     for (const auto& each : of.members)
       each->uses_type = true;
-  return marked_as_json(make_strict(
-      type::member, {compiler.spell_time(std::move(of))}, [described, zone = compiler.zone()](auto& given) {
+  auto out =
+      make_strict(type::member, {compiler.spell_time(of)}, [described, zone = compiler.zone()](auto& given) {
         return described ? spell_cell(std::move(given[0]), *described, zone) : as_member(std::move(given[0]));
-      }));
+      });
+  return with_parts_of({std::move(of)}, marked_as_json(std::move(out)), compiler);
 }
 
 expression cast_to_json(expression of, bool sorts, const expression_compiler& compiler) {
@@ -262,7 +284,7 @@ expression cast_to_json(expression of, bool sorts, const expression_compiler& co
   // Text must be JSON. A field's string may be, as in a cell of CSV.
   const bool is_text = of.of != type::member || family_of(of) == type_family::text,
              may_be_text = !is_json(of);
-  return marked_as_json(make_strict(type::member, {to_json(std::move(of), compiler)}, [=](auto& given) {
+  auto cast = marked_as_json(make_strict(type::member, {to_json(of, compiler)}, [=](auto& given) {
     auto out = std::move(given[0]);
     if (const auto* text = std::get_if<std::string>(&out)) {
       if (is_text)
@@ -272,6 +294,7 @@ expression cast_to_json(expression of, bool sorts, const expression_compiler& co
     }
     return sorts ? as_jsonb(std::move(out)) : out;
   }));
+  return with_parts_of({std::move(of)}, std::move(cast), compiler);
 }
 
 bool fit_json_constants(expressions& operands, const expression_compiler& compiler) {
@@ -319,7 +342,7 @@ expression compile_array_concatenation(const syntax& node, const expressions& ar
                    return has_part ? make_tree(array_of(elements)) : value{};
                  }};
   out.described = array_type_of(element.get());
-  return out;
+  return with_parts_of(arguments, std::move(out), compiler);
 }
 
 std::optional<expression> compile_json_concatenation(const syntax& node, const expressions& arguments,
@@ -341,7 +364,7 @@ std::optional<expression> compile_json_concatenation(const syntax& node, const e
   for (const auto& each : arguments)
     operands.push_back(is_certain ? cast_to_json(each, false, compiler) : to_json(each, compiler));
   const std::array is_literal{left.of == type::literal, right.of == type::literal};
-  return marked_as_json(make_strict(type::member, std::move(operands), [=](auto& given) -> value {
+  auto out = marked_as_json(make_strict(type::member, std::move(operands), [=](auto& given) -> value {
     if (is_certain) return concatenate_json(given[0], given[1]);
     const auto is_tree = [&](size_t i) {
       return is_literal[i] || std::holds_alternative<json_tree>(given[i]);
@@ -352,16 +375,17 @@ std::optional<expression> compile_json_concatenation(const syntax& node, const e
     check_text_size(to_text(given[0]).size() + to_text(given[1]).size());
     return to_text(given[0]) + to_text(given[1]);
   }));
+  return with_parts_of(arguments, std::move(out), compiler);
 }
 
 expression compile_removal(expressions arguments, const expression_compiler& compiler) {
   if (is_typed(arguments[1].of) && arguments[1].of != type::text && !is_number(arguments[1].of))
     throw refusal{arguments[1].position, "- removes a name, a list of names or a position from JSON",
                   "write doc - 'name', doc - ARRAY['a', 'b'] or items::jsonb - 0"};
-  return marked_as_json(make_strict(
-      type::member,
-      {cast_to_json(std::move(arguments[0]), false, compiler), to_json(std::move(arguments[1]), compiler)},
+  auto out = marked_as_json(make_strict(
+      type::member, {cast_to_json(arguments[0], false, compiler), to_json(std::move(arguments[1]), compiler)},
       [](auto& given) { return remove_from(given[0], given[1]); }));
+  return with_parts_of({std::move(arguments[0])}, std::move(out), compiler);
 }
 
 expression compile_subscripts(const syntax& node, expressions arguments,

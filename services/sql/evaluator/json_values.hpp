@@ -21,6 +21,11 @@ bool is_array(const expression& of);
 // For expression::described of such an array. `element` may be null.
 std::shared_ptr<const types::data_type> array_type_of(const types::data_type* element);
 
+// Gives `out` members which tell that it has the parts of the operands, also if it is their text.
+expression with_parts_of(const expressions& operands, expression out, const expression_compiler& compiler);
+// Adds to `built`, the members of an object or an array that the statement builds, that it has this part.
+void note_part(member_uses& built, path_step step, const expression& part);
+
 // to_json: values for append_json(), so that a described decimal is a number, and a time has the form of RFC 3339.
 expression to_json(expression of, const expression_compiler& compiler);
 // ::json, or ::jsonb if it `sorts`: text is parsed.

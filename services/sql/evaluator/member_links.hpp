@@ -3,6 +3,7 @@
 #pragma once
 
 #include "services/sql/evaluator/expression.hpp"
+#include "services/sql/values/comparison.hpp"
 
 namespace pessoa::sql {
 
@@ -28,5 +29,13 @@ inline void link_members(const expression& a, const expression& b) {
 }
 
 inline void link_members(const expression& key) { link_members(key, key); }
+
+// A string of a matched member, with the normal spelling by which it matches.
+inline value respell_match(std::string text, const std::shared_ptr<member_use>& use,
+                           const types::time_zone& zone) {
+  const auto number = root_of(use)->has_numbers.value_or(false) ? normal_number(text) : std::nullopt;
+  auto normal = number ? std::string{*number} : normal_time(text, zone).value_or(text);
+  return make_respelt(std::move(text), std::move(normal));
+}
 
 } // namespace pessoa::sql

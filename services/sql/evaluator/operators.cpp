@@ -2,10 +2,12 @@
 #include "services/sql/evaluator/operators.hpp"
 
 #include "services/sql/evaluator/array_cells.hpp"
+#include "services/sql/evaluator/composites.hpp"
 #include "services/sql/evaluator/described_members.hpp"
 #include "services/sql/evaluator/integer_division.hpp"
 #include "services/sql/evaluator/json_values.hpp"
 #include "services/sql/evaluator/member_links.hpp"
+#include "services/sql/evaluator/mixed_types.hpp"
 #include "services/sql/evaluator/patterns.hpp"
 #include "services/sql/evaluator/text_functions.hpp"
 #include "services/sql/values/comparison.hpp"
@@ -52,10 +54,11 @@ public:
         converts_left_(is_typed(to_type_.to) && left.of != to_type_.to),
         converts_codes_(compiler.rules() < rule_set::third),
         typed_(typed_comparison::find(left, right, orders_, compiler.zone())),
-        right_(compiler.coerce(right, to_type_.to)) {
+        composites_(is_typed(to_type_.to) ? std::nullopt : composite_comparison::find(left, right, compiler)),
+        has_constant_(left.is_constant || right.is_constant), right_(coerce(right, compiler)) {
     left.note_conversion(to_type_.to);
     is_literal_left_ = left.of == type::literal;
-    if (is_literal_left_) literal_left_ = compiler.coerce(left, to_type_.to).evaluate({});
+    if (is_literal_left_) literal_left_ = coerce(left, compiler).evaluate;
     if (typed_) {
       right_cell_ = right.evaluate;
       return;
@@ -71,17 +74,29 @@ public:
   // None: NULL.
   std::optional<int> operator()(const value& left, const row& in) const {
     if (const auto order = typed_ ? (*typed_)(left, right_cell_(in)) : std::nullopt) return order;
+    if (has_null_cell(left, in)) return std::nullopt;
     return converts_left_ ? compare_to(converted(left), right_.evaluate(in))
                           : compare_to(left, right_.evaluate(in));
   }
   [[nodiscard]] bool is_distinct_from(const value& left, const row& in) const {
     if (const auto order = typed_ ? (*typed_)(left, right_cell_(in)) : std::nullopt) return order != 0;
+    if (has_null_cell(left, in)) return is_null(left) != is_null(right_cell_(in));
     const auto a = converted(left), b = right_.evaluate(in);
     return is_null(a) || is_null(b) ? is_null(a) != is_null(b) : compare_to(a, b) != 0;
   }
   [[nodiscard]] type compared_as() const { return to_type_.to; }
 
 private:
+  // Beside a described time, only a misfit needs the constant as a moment. Converting it earlier would report the zone's use.
+  [[nodiscard]] expression coerce(expression operand, const expression_compiler& compiler) const {
+    if (typed_ && to_type_.to == type::timestamp) operand.is_constant = false;
+    return compiler.coerce(std::move(operand), to_type_.to);
+  }
+
+  [[nodiscard]] bool has_null_cell(const value& left, const row& in) const {
+    return typed_ && has_constant_ && (is_null(left) || is_null(right_cell_(in)));
+  }
+
   void note_equality(const expression& left) const {
     if (is_literal_left_ || right_.of == type::literal) {
       const auto constant = to_text((is_literal_left_ ? left : right_).evaluate({}));
@@ -117,12 +132,13 @@ private:
   }
 
   [[nodiscard]] value converted(const value& left) const {
-    return is_literal_left_ && converts_left_ ? literal_left_ : to_type_(left);
+    return is_literal_left_ && converts_left_ ? literal_left_({}) : to_type_(left);
   }
 
   [[nodiscard]] std::optional<int> compare_to(const value& a, const value& b) const {
     if (is_null(a) || is_null(b)) return std::nullopt;
     if (is_typed(to_type_.to)) return compare(a, b);
+    if (const auto order = composites_ ? (*composites_)(a, b) : std::nullopt) return order;
     if (to_type_.to == type::literal) {
       check_orders_as_text(is_literal_left_ ? b : a, std::get<std::string>(is_literal_left_ ? a : b));
       return to_text(a).compare(to_text(b));
@@ -140,8 +156,10 @@ private:
   bool converts_left_, converts_codes_, is_literal_left_ = false;
   std::optional<typed_comparison> typed_;       // the other rules then apply only to misfits
   std::function<value(const row&)> right_cell_; // unconverted, for that
+  std::optional<composite_comparison> composites_;
+  bool has_constant_;
   expression right_;
-  value literal_left_;
+  std::function<value(const row&)> literal_left_;
 };
 
 // One of = <> < <= > >=.
@@ -288,6 +306,7 @@ expression compile_concatenation(const syntax& node, expressions arguments,
         each = read_array_constant(each, arguments[is_array(arguments[0]) ? 0 : 1]);
     return compile_array_concatenation(node, arguments, compiler);
   }
+  if (auto bytes = compile_bytes_concatenation(arguments, compiler)) return std::move(*bytes);
   if (std::ranges::any_of(arguments, is_json_tree)) fit_json_constants(arguments, compiler);
   if (auto json = compile_json_concatenation(node, arguments, compiler)) return std::move(*json);
   for (auto& each : arguments) {
@@ -305,7 +324,8 @@ expression compile_concatenation(const syntax& node, expressions arguments,
 }
 
 expression compile_match(const syntax& node, expressions arguments, const expression_compiler& compiler) {
-  arguments[0].described = nullptr; // as in PostgreSQL, a pattern sees the padding
+  // As in PostgreSQL, a pattern sees the padding.
+  if (!is_bytes(arguments[0], compiler)) arguments[0].described = nullptr;
   for (auto& each : arguments)
     each = compiler.coerce(std::move(each), type::text);
   if (node.name.starts_with('~')) {
@@ -329,9 +349,7 @@ expression respelt_constant(const expression& literal, const expression_compiler
                    use](const row&) -> value {
     // Of continuous queries, only those that match spellings have this decided.
     if (!use->is_matched || (!ends && !root_of(use)->has_numbers)) return text;
-    if (const auto number = normal_number(text); number && root_of(use)->has_numbers.value_or(false))
-      return make_respelt(text, std::string{*number});
-    return make_respelt(text, normal_time(text, zone).value_or(text));
+    return respell_match(text, use, zone);
   };
   return {.of = type::member, .evaluate = evaluate, .members = {use}};
 }
@@ -384,7 +402,10 @@ expression compile_case(const syntax& node, expressions arguments, const express
                        relation::equal, position, compiler);
     results.push_back(std::move(arguments[i + 1]));
   }
-  results.push_back(std::move(arguments.back()));
+  // As in PostgreSQL, the type of ELSE counts as the first.
+  results.insert(results.begin(), std::move(arguments.back()));
+  fit_mixed_types(results, compiler);
+  std::ranges::rotate(results, results.begin() + 1);
   auto out = choice_among(results, compiler);
   out.evaluate = [read = std::move(operand.evaluate), tests = std::move(tests),
                   results = std::move(results)](const row& in) {
@@ -414,14 +435,19 @@ void fit_key_constants(const syntax& node, expressions& operands, const expressi
 } // namespace
 
 expression choice_among(expressions& alternatives, const expression_compiler& compiler, bool ordered) {
+  fit_mixed_types(alternatives, compiler);
   fit_time_constants(alternatives, compiler.zone());
   const bool has_json = fit_json_constants(alternatives, compiler);
   expression out{.described = common_description(alternatives, ordered),
                  .integer_bits = integer_bits_of(alternatives)};
   out.of = unify(alternatives, compiler);
   if (has_json && out.of == type::member) out.described = json_type();
-  for (const auto& each : alternatives)
-    out.members.insert(out.members.end(), each.members.begin(), each.members.end());
+  for (const auto& each : alternatives) {
+    out.members.append_range(each.members);
+    // Its parts are not those of the others.
+    if (each.of == type::member && each.members.empty() && compiler.rules() >= rule_set::fourth)
+      out.members.push_back(std::make_shared<member_use>());
+  }
   return out;
 }
 
@@ -474,7 +500,8 @@ expression compile_extreme(const syntax& node, expressions arguments, const expr
   const auto by_type = order_of(out, compiler.zone());
   has_numbers = has_numbers && (!by_type || family_of(out) == type_family::number);
   out.evaluate = [arguments = std::move(arguments), has_type = is_typed(out.of), has_numbers, is_literal,
-                  by_type, sign = node.name == "greatest" ? 1 : -1, zone = compiler.zone()](const row& in) {
+                  by_type, composites = composite_comparison::find(out, out, compiler),
+                  sign = node.name == "greatest" ? 1 : -1, zone = compiler.zone()](const row& in) {
     value best;
     bool gives_number = has_numbers;
     for (size_t i = 0; i < arguments.size(); ++i) {
@@ -483,7 +510,9 @@ expression compile_extreme(const syntax& node, expressions arguments, const expr
       gives_number = gives_number && (is_literal[i] || std::holds_alternative<json_number>(one));
       const auto key = by_type ? by_type->read(one) : std::nullopt,
                  best_key = key ? by_type->read(best) : std::nullopt;
+      const auto by_value = composites ? (*composites)(one, best) : std::nullopt;
       const auto order = is_null(best) ? sign
+                         : by_value    ? by_value
                          : best_key    ? compare(*key, *best_key)
                          : has_type    ? compare(one, best)
                                        : compare_members(one, best, zone);
@@ -497,6 +526,7 @@ expression compile_extreme(const syntax& node, expressions arguments, const expr
 expression compile_using(const syntax&, expressions arguments, const expression_compiler& compiler) {
   auto out = choice_among(arguments, compiler);
   out.evaluate = [arguments = std::move(arguments),
+                  composites = composite_comparison::find(out, out, compiler),
                   by_type = typed_comparison::find(out, out, false, compiler.zone()),
                   converts_codes = compiler.rules() < rule_set::third](const row& in) {
     value found;
@@ -505,6 +535,7 @@ expression compile_using(const syntax&, expressions arguments, const expression_
       if (is_null(found))
         found = std::move(one);
       else if (!is_null(one) && !(by_type && (*by_type)(found, one) == 0)
+               && !(composites && (*composites)(found, one) == 0)
                && !are_equal_members(found, one, converts_codes))
         throw data_error{"USING is ambiguous: " + each.label
                          + " differs from that member of an earlier topic, so join with ON"};

@@ -22,7 +22,7 @@ member_survey::contents member_survey::classify(const client::received& record) 
   contents out;
   const auto note = [&out](size_t column, const value& cell) {
     out.resize(std::max(out.size(), column + 1));
-    out[column] = static_cast<char>(content_in(cell));
+    out[column] = std::max(out[column], static_cast<char>(content_in(cell)));
   };
   try {
     if (!record.value) return out;
@@ -30,12 +30,18 @@ member_survey::contents member_survey::classify(const client::received& record) 
   } catch (const data_error&) {
     return out;
   }
+  const auto note_fields = [&](const values& columns) {
+    for (size_t slot = 0; slot < columns.size(); ++slot) {
+      note(slot, columns[slot]);
+      if (const auto* text = std::get_if<std::string>(&columns[slot]);
+          text != nullptr && source_.fields[slot].use.is_matched && scales_[slot].size() < 2
+          && normal_number(*text))
+        scales_[slot].insert(scale_of(*text));
+    }
+  };
+  note_fields(row_.columns);
+  reader_.for_each_further_row(note_fields);
   for (size_t slot = 0; slot < row_.columns.size(); ++slot) {
-    note(slot, row_.columns[slot]);
-    if (const auto* text = std::get_if<std::string>(&row_.columns[slot]);
-        text != nullptr && source_.fields[slot].use.is_matched && scales_[slot].size() < 2
-        && normal_number(*text))
-      scales_[slot].insert(scale_of(*text));
     if (!source_.fields[slot].is_star()) continue;
     for (const auto& [name, cell] : members_of(*text_in(row_.columns[slot]))) {
       auto column = star_columns_.find(name);

@@ -132,10 +132,7 @@ void order_watch::add(const std::optional<std::string_view>& key, const values& 
     const bool is_local = text != nullptr && member.survey.add(*text);
     if (text != nullptr && member.survey.local_kind() != types::local_form::kind::amounts)
       sample_date(member.samples, *text, is_local);
-    if (follows_rows_ && key && is_local)
-      member.local_rows.insert(std::hash<std::string_view>{}(*key));
-    else if (key && !member.local_rows.empty())
-      member.local_rows.erase(std::hash<std::string_view>{}(*key));
+    if (follows_rows_ && key && is_local) member.local_rows.insert(std::hash<std::string_view>{}(*key));
     has_ordinary = has_ordinary || member.survey.is_ordinary();
   }
   if (has_ordinary) std::erase_if(members_, [](const auto& member) { return member.survey.is_ordinary(); });
@@ -143,7 +140,7 @@ void order_watch::add(const std::optional<std::string_view>& key, const values& 
 
 void order_watch::remove(std::string_view key) {
   for (auto& member : members_)
-    member.local_rows.erase(std::hash<std::string_view>{}(key));
+    if (!member.local_rows.empty()) member.local_rows.erase(std::hash<std::string_view>{}(key));
 }
 
 std::optional<types::local_form>
@@ -162,6 +159,7 @@ order_watch::find_misordered(const watched_member& member,
 
 std::string order_watch::name_in_statement(const watched_member& member) const {
   const auto& watched = source_.fields[member.slot];
+  if (!watched.written.empty()) return watched.written;
   if (watched.from != field::origin::member) return watched.name;
   if (plan_.sources.size() <= 1 || source_.qualifiers.empty()) return to_sql(watched.path);
   return to_sql({{*source_.qualifiers.begin()}}) + "." + to_sql(watched.path);

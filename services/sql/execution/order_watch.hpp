@@ -19,7 +19,7 @@ public:
   order_watch(const plan& of, size_t source);
 
   void add(const std::optional<std::string_view>& key, const values& columns);
-  // A table's row is deleted.
+  // A table's row is deleted, or is about to be replaced.
   void remove(std::string_view key);
 
   // One for each member, once.

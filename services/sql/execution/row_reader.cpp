@@ -154,6 +154,7 @@ void row_reader::read_unchanged(const client::received& record, source_row& out)
   if (in_key_.has_similar_name() && parts.key) note_similar_names(field::origin::key_member, *parts.key);
   for (const auto slot : metadata_slots_)
     out.columns[slot] = metadata_of(record, parts, source_.fields[slot]);
+  parts_.find(out.columns, found_);
   for (const auto slot : json_slots_)
     note_json_text(slot, out.columns[slot]);
   for (const auto slot : undescribed_slots_)
@@ -166,9 +167,17 @@ bool row_reader::read(const client::received& record, source_row& out) {
   read_unchanged(record, out);
   empty_cells_.replace(out.columns);
   misfits_.add(record, out.columns);
-  order_.add(record.key, out.columns);
-  codes_.watch(out.columns);
-  spellings_.respell(out.columns);
+  if (record.key) order_.remove(*record.key);
+  const auto judge = [&](values& columns) {
+    order_.add(record.key, columns);
+    codes_.watch(columns);
+    spellings_.respell(columns);
+  };
+  judge(out.columns);
+  parts_.for_each_further_row([&](values& columns) {
+    empty_cells_.replace(columns);
+    judge(columns);
+  });
   if (!all_hold(source_.filter, alone(out))) return false;
   if (refuses_repeats_) refuse_repeated_row(record, source_);
   return true;
@@ -210,12 +219,7 @@ bool row_reader::is_absence_expected(size_t slot) const {
   for (size_t i = 0; i < found_.size(); ++i) {
     const auto& other = source_.fields[i];
     if (other.from != absent.from) continue;
-    const auto [its_step, own_step] = std::ranges::mismatch(other.path, absent.path);
-    const bool encloses = its_step == other.path.end();
-    // The reader looks at each element for only one of them.
-    if (!encloses && own_step != absent.path.end() && own_step->index == path_step::any_index
-        && its_step->index)
-      return true;
+    const bool encloses = std::ranges::mismatch(other.path, absent.path).in1 == other.path.end();
     if (found_[i] ? are_similar(other.path, absent.path) : encloses && other.is_tested_for_null) return true;
   }
   return absent.is_guess;

@@ -9,6 +9,7 @@
 #include "services/sql/execution/member_spellings.hpp"
 #include "services/sql/execution/misfit_count.hpp"
 #include "services/sql/execution/order_watch.hpp"
+#include "services/sql/execution/part_values.hpp"
 #include "services/sql/execution/version_watch.hpp"
 #include "services/sql/planner/plan.hpp"
 
@@ -46,6 +47,8 @@ public:
   bool read(const client::received& record, source_row& out);
   // Only the columns, as the record and the defaults have them. Throws and requires the same.
   void read_unchanged(const client::received& record, source_row& out);
+  // After that: see part_values.
+  void for_each_further_row(const std::function<void(values&)>& visit) { parts_.for_each_further_row(visit); }
   // The columns of that row, without those of other sources.
   [[nodiscard]] row alone(const source_row& of) const;
 
@@ -100,6 +103,7 @@ private:
   code_watch codes_{source_};
   order_watch order_;
   member_defaults defaults_{source_};
+  part_values parts_{source_};
   misfit_count misfits_;
   std::vector<std::string> similar_;        // by slot; empty: none
   std::vector<std::string> hidden_members_; // without a warning so far

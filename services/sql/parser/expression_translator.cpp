@@ -53,6 +53,7 @@ public:
       return translate(*node->a_const);
     case PG_QUERY__NODE__NODE_COLUMN_REF:
     case PG_QUERY__NODE__NODE_A_INDIRECTION: {
+      if (!begins_with_column(node)) return translate_subscripts(*node->a_indirection, near);
       size_t cursor = position_of(near);
       return translate_column(node, cursor);
     }
@@ -143,17 +144,33 @@ private:
     }
   }
 
+  static bool begins_with_column(const pg_node* node) {
+    return node->node_case == PG_QUERY__NODE__NODE_A_INDIRECTION
+               ? begins_with_column(node->a_indirection->arg)
+               : node->node_case == PG_QUERY__NODE__NODE_COLUMN_REF;
+  }
+
+  syntax translate_subscripts(const PgQuery__AIndirection& node, int32_t near) const {
+    auto list = translate(node.arg, near);
+    member_path path;
+    for (const auto* step : pg_list{node.indirection, node.n_indirection}) {
+      if (step->node_case != PG_QUERY__NODE__NODE_A_INDICES)
+        throw refusal{list.position, "only a column has members",
+                      "write a path such as items[0].price, or (x)->'price'"};
+      path.push_back({{}, index_of(*step->a_indices, list.position)});
+    }
+    return with_steps(std::move(list), path);
+  }
+
   syntax translate_column(const pg_node* node, size_t& cursor) const {
     syntax out{column};
     pg_list steps;
     if (node->node_case == PG_QUERY__NODE__NODE_COLUMN_REF) {
       out.position = cursor = position_of(node->column_ref->location);
       steps = {node->column_ref->fields, node->column_ref->n_fields};
-    } else if (node->node_case == PG_QUERY__NODE__NODE_A_INDIRECTION) {
+    } else {
       out = translate_column(node->a_indirection->arg, cursor);
       steps = {node->a_indirection->indirection, node->a_indirection->n_indirection};
-    } else {
-      throw refusal{cursor, "only a column has members and elements", "write a path such as items[0].price"};
     }
     for (const auto* step : steps) {
       if (out.of == star) throw refusal{out.position, "* ends a path", "write * or o.*"};

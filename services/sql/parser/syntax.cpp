@@ -81,6 +81,23 @@ std::vector<std::string> topics_of(const query_syntax& query) {
   return std::move(lister.topics);
 }
 
+// Subscripts in a row form one operation, because an array of PostgreSQL takes them together.
+syntax with_steps(syntax value, const member_path& path) {
+  const auto position = value.position;
+  for (const auto& step : path) {
+    if (!step.index || !value.is_operation(element_operation))
+      value = {syntax::kind::operation,
+               step.index ? element_operation : member_operation,
+               {std::move(value)},
+               position};
+    value.arguments.push_back({step.index ? syntax::kind::number : syntax::kind::string,
+                               step.index ? std::to_string(*step.index) : step.name,
+                               {},
+                               position});
+  }
+  return value;
+}
+
 std::string to_text(const member_path& path) {
   std::string out;
   for (const auto& step : path)
@@ -112,6 +129,8 @@ std::string to_text(const syntax& of) {
     return to_text(of.arguments[0]) + "::" + of.name
            + (count > 1 ? "(" + list_arguments(of, 1, count) + ")" : "");
   case operation:
+    if (of.name == member_operation)
+      return to_text(of.arguments[0]) + "." + to_text(member_path{{of.arguments[1].name}});
     if (count != 2) return call_text(of);
     return "(" + to_text(of.arguments[0]) + " " + of.name + " " + to_text(of.arguments[1]) + ")";
   case call:

@@ -24,9 +24,13 @@ struct refusal {
 
 // A member of an object, or an element of an array.
 struct path_step {
-  static constexpr int32_t any_index = INT32_MIN; // only for the check of names
+  static constexpr int32_t any_index = INT32_MIN;
   std::string name;
   std::optional<int32_t> index = {};
+
+  // Each element of an array; the latter also takes those of its inner arrays, as unnest does.
+  static path_step any_element() { return {{}, any_index}; }
+  static path_step any_leaf() { return {"leaf", any_index}; }
   friend bool operator==(const path_step&, const path_step&) = default;
 };
 using member_path = std::vector<path_step>;
@@ -74,9 +78,7 @@ struct syntax {
   std::optional<size_t> column_id = {}; // in a plan tree
   std::string qualifier = {};           // tells the sources of a join apart, whatever their aliases
   std::string written_qualifier = {};   // its first name, as the statement has it
-  bool is_guess = false; // a column that the planner has added, and that its source need not have
-  // Of an element of unnest: a column for any element of its list, under which the reader checks its members.
-  std::shared_ptr<const syntax> stands_for = {};
+  bool is_guess = false;        // a column that the planner has added, and that its source need not have
   std::string group_alias = {}; // of a key of GROUP BY: the alias of the select list by which it was named
 
   [[nodiscard]] bool is_operation(std::string_view wanted) const {
@@ -91,6 +93,11 @@ struct syntax {
     return arguments.size() - order.size() - (has_filter ? 1 : 0);
   }
 };
+
+// The operations for x.name and x[1], where x is no column of a record. Their further arguments are the name, or the subscripts.
+inline constexpr const char* member_operation = ".";
+inline constexpr const char* element_operation = "element";
+syntax with_steps(syntax value, const member_path& path);
 
 // Of a resolved column: where its name begins, behind an alias.
 inline size_t position_of_name(const syntax& column) {

@@ -142,7 +142,8 @@ void binder::bind_unnest(logical_plan& rows, const source_syntax& source, syntax
     throw refusal{source.position, "unnest follows a comma, an inner join, or LEFT JOIN with ON true",
                   "write FROM orders o, unnest(o.tags) AS tag"};
   join_subqueries(rows, call, scope);
-  const auto [element, position] = add_unnest(rows, call);
+  const auto [element, position] =
+      add_unnest(rows, call, source.column_names.empty() ? *source.alias : source.column_names.front());
   if (source.is_left_join()) rows.join = join_kind::left;
   result_items columns{{*source.alias, element}};
   if (source.has_ordinality) columns.push_back({"ordinality", position});
@@ -154,19 +155,12 @@ void binder::bind_unnest(logical_plan& rows, const source_syntax& source, syntax
   add_conditions(rows, std::move(conditions), scope);
 }
 
-std::pair<syntax, syntax> binder::add_unnest(logical_plan& rows, syntax call) {
+std::pair<syntax, syntax> binder::add_unnest(logical_plan& rows, syntax call, std::string name) {
   if (call.arguments.size() != 1 || call.argument_count() != 1 || call.is_distinct)
     throw refusal{call.position, call.name + " takes one list", "write " + call.name + "(tags)"};
   auto& added = wrap(rows, logical_plan::kind::unnest);
   added.results.push_back(registry_.define({.position = call.position}, "position"));
-  const auto name = to_text(call);
-  auto list = column_behind(call.arguments.front());
-  auto& element = added.columns.emplace_back(registry_.define(std::move(call), name)).column;
-  if (list && field_of(*list).is_member()) {
-    list->path.push_back({{}, path_step::any_index});
-    list->column_id.reset();
-    element.stands_for = std::make_shared<const syntax>(std::move(*list));
-  }
+  added.columns.push_back(registry_.define(std::move(call), std::move(name)));
   return {added.columns.front().column, added.results.front().column};
 }
 

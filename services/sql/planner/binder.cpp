@@ -125,7 +125,21 @@ private:
       if (!each.result) visit(*each.value);
   }
 
+  // The rows that a key unnests are those that are grouped.
+  void unnest_keys() {
+    for (auto& each : query_.group_by)
+      if (!contains(each, has_query)) take_unnest(each);
+    if (!unnested_) return;
+    const auto [call, column] = *std::exchange(unnested_, std::nullopt);
+    for_each_result_clause([&](syntax& each) {
+      for_each_part(each, [&](syntax& part) {
+        if (are_same(part, call)) part = column;
+      });
+    });
+  }
+
   void group() {
+    unnest_keys();
     const auto resolved = query_; // for messages
     group_binder groups{resolved, producers_of(rows_), registry_, binder_.out_};
     auto having = conjuncts_of(query_.having);
@@ -178,7 +192,7 @@ private:
     if (!query_.distinct_on.empty())
       throw refusal{node.position, "a select list with DISTINCT ON has no unnest",
                     "put one of them into a subquery in FROM"};
-    if (!unnested_) unnested_ = {node, binder_.add_unnest(rows_, node).first};
+    if (!unnested_) unnested_ = {node, binder_.add_unnest(rows_, node, to_text(node)).first};
     node = unnested_->second;
   }
 
@@ -304,11 +318,8 @@ bool binder::expand_stars(result_items& results) {
       results.push_back(std::move(item));
       continue;
     }
-    for (const auto& each : item.description->columns) {
-      syntax reference{.of = syntax::kind::column, .position = item.value.position, .path = {{each.name}}};
-      if (is_record_part(each.name)) reference.path.insert(reference.path.begin(), path_step{"_value"});
-      results.push_back({each.name, registry_.member_of(item.value, reference)});
-    }
+    for (const auto& each : item.description->columns)
+      results.push_back({each.name, registry_.column_of(item.value, each.name)});
   }
   return true;
 }

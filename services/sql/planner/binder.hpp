@@ -51,7 +51,7 @@ private:
                  std::vector<syntax> conditions, const name_scope& scope);
   void bind_unnest(logical_plan& rows, const source_syntax& source, syntax call, name_scope& scope);
   // Returns the element's column, and that of its position.
-  std::pair<syntax, syntax> add_unnest(logical_plan& rows, syntax call);
+  std::pair<syntax, syntax> add_unnest(logical_plan& rows, syntax call, std::string name);
 
   // -- subqueries of expressions (bind_subqueries.cpp) ---
   // Replaces those of a resolved expression by columns. `is_filter`: it is a condition, so NULL counts as false.

@@ -66,6 +66,12 @@ syntax column_registry::member_of(const syntax& star, const syntax& reference) {
   return out;
 }
 
+syntax column_registry::column_of(const syntax& star, const std::string& name) {
+  syntax reference{.of = syntax::kind::column, .position = star.position, .path = {{name}}};
+  if (is_record_part(name)) reference.path.insert(reference.path.begin(), path_step{"_value"});
+  return member_of(star, reference);
+}
+
 column_definitions column_registry::members_of(size_t star) const {
   const auto found = stars_.find(star);
   return found != stars_.end() ? std::ranges::to<std::vector>(found->second.members | std::views::values)

@@ -41,6 +41,8 @@ public:
   void note_star(const column_definition& star);
   // Throws refusal.
   syntax member_of(const syntax& star, const syntax& reference);
+  // The same for a described column of that name.
+  syntax column_of(const syntax& star, const std::string& name);
   [[nodiscard]] column_definitions members_of(size_t star) const;
 
   [[nodiscard]] size_t size() const { return next_; }

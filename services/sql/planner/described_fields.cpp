@@ -1,5 +1,6 @@
 #include "services/sql/planner/described_fields.hpp"
 
+#include "services/sql/evaluator/described_members.hpp"
 #include "services/sql/evaluator/similar_names.hpp"
 
 #include <algorithm>
@@ -25,16 +26,6 @@ const types::described_column* find_key_column(const types::record_description& 
 }
 
 } // namespace
-
-const types::described_column* find_part(const types::data_type& holder, const path_step& step) {
-  if (holder.kind == types::data_kind::record && !step.index) {
-    const auto found = std::ranges::find(holder.parts, step.name, &types::described_column::name);
-    return found != holder.parts.end() ? &*found : nullptr;
-  }
-  return holder.kind == (step.index ? types::data_kind::list : types::data_kind::map) && !holder.parts.empty()
-             ? &holder.parts.front()
-             : nullptr;
-}
 
 const types::described_column* find_described(const source_plan& source, const field& wanted) {
   if (!source.description || !wanted.is_member()) return nullptr;

@@ -5,8 +5,6 @@
 
 namespace pessoa::sql {
 
-// Null unless the type has that part.
-const types::described_column* find_part(const types::data_type& holder, const path_step& step);
 // For field::described. A member of the key has the type of its column.
 const types::described_column* find_described(const source_plan& source, const field& wanted);
 

@@ -2,6 +2,7 @@
 
 #include "schema/base/joined.hpp"
 #include "services/sql/evaluator/described_members.hpp"
+#include "services/sql/evaluator/json_values.hpp"
 #include "services/sql/parser/parser.hpp"
 #include "services/sql/planner/joins.hpp"
 #include "services/sql/planner/names.hpp"
@@ -38,8 +39,14 @@ void refuse_ungrouped(const syntax& node, const query_syntax& in) {
 expression key_column(const expression& key, size_t slot) {
   auto out = make_column(key.of, 0, slot, key.label, key.members, key.described);
   out.integer_bits = key.integer_bits;
-  if (family_of(key) != type_family::none)
-    out.evaluate = [read = std::move(out.evaluate)](const row& in) { return as_spelt(read(in)); };
+  // The strings of a field without a type go on matching by their normal spellings.
+  if (key.of == type::member)
+    out.evaluate = [read = std::move(out.evaluate),
+                    has_type = family_of(key) != type_family::none || is_array(key)](const row& in) {
+      auto cell = read(in);
+      if (has_type || is_respelt_tree(cell)) cell = as_spelt(std::move(cell));
+      return cell;
+    };
   return out;
 }
 
@@ -93,7 +100,7 @@ void group_scope::plan_window(const syntax& call) {
 void group_scope::add_key(const syntax& key) {
   out_.key_texts.push_back(to_text(key));
   key_nodes_.push_back(&key);
-  out_.keys.push_back(as_key(rows_.compile(key), plan_.zone));
+  out_.keys.push_back(as_key(rows_.compile(key), rows_));
   auto name = default_name(key);
   const auto selected = std::ranges::find_if(statement_.select, [this](const select_item& item) {
     return item.alias && to_text(item.value) == out_.key_texts.back();

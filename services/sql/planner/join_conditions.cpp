@@ -1,5 +1,6 @@
 #include "services/sql/planner/join_conditions.hpp"
 
+#include "services/sql/evaluator/composites.hpp"
 #include "services/sql/evaluator/described_members.hpp"
 #include "services/types/time_text.hpp"
 
@@ -128,6 +129,9 @@ key_pair compile_keys(const syntax& first, const syntax& second, const expressio
   const auto by_type =
       compared_as == type::member ? typed_comparison::find(own, other, false, compiler.zone()) : std::nullopt;
   if (by_type) by_type->make_keys(own, other);
+  if (const auto composites =
+          compared_as == type::member ? composite_comparison::find(own, other, compiler) : std::nullopt)
+    composites->make_keys(own, other);
   return {compiler.coerce(std::move(own), compared_as), compiler.coerce(std::move(other), compared_as),
           is_typed(compared_as) || by_type};
 }

@@ -102,7 +102,6 @@ inline constexpr const char* identical =
 inline constexpr const char* only_value =
     "only value";                                   // of a scalar subquery: its value, and its number of rows
 inline constexpr const char* result = "result";     // of the statement, which must be fit for JSON
-inline constexpr const char* element = "element";   // of a computed column: its subscripts
 inline constexpr const char* branches = "branches"; // of a union
 inline constexpr const char* object = "key object"; // the names are in its path
 } // namespace planned_operation

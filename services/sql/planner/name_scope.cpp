@@ -40,23 +40,6 @@ bool is_open(const result_item& item) {
   return item.is_star && (item.description == nullptr || item.description->is_open);
 }
 
-// Subscripts in a row form one operation, because an array of PostgreSQL takes them together.
-syntax with_steps(syntax value, const member_path& path) {
-  const auto position = value.position;
-  for (const auto& step : path) {
-    if (!step.index || !value.is_operation(planned_operation::element))
-      value = {syntax::kind::operation,
-               step.index ? planned_operation::element : "->",
-               {std::move(value)},
-               position};
-    value.arguments.push_back({step.index ? syntax::kind::number : syntax::kind::string,
-                               step.index ? std::to_string(*step.index) : step.name,
-                               {},
-                               position});
-  }
-  return value;
-}
-
 } // namespace
 
 std::string alias_of(const source_syntax& source) {
@@ -81,11 +64,13 @@ name_scope::name_scope(const std::vector<source_syntax>& sources, const name_sco
 }
 
 void name_scope::expect(const std::vector<source_syntax>& sources) {
-  for (const auto& each : sources)
+  for (const auto& each : sources) {
+    has_outer_join_ = has_outer_join_ || (each.join != join_kind::inner && each.join != join_kind::cross);
     if (each.nested)
       expect(*each.nested);
     else
       aliases_.push_back(lower_case(alias_of(each)));
+  }
 }
 
 const name_scope* name_scope::at_depth(size_t depth) const {
@@ -251,8 +236,36 @@ const name_scope::source* name_scope::take_qualifier(syntax& node) const {
   return nullptr;
 }
 
+// As in PostgreSQL, a column of that name comes first. So all columns must be known.
+std::optional<syntax> name_scope::whole_row(const syntax& node) const {
+  if (node.of != syntax::kind::column || node.column_id || node.path.size() != 1
+      || knows(node.path.front().name))
+    return std::nullopt;
+  const auto holder = std::ranges::find(sources_, lower_case(node.path.front().name), &source::alias);
+  if (holder == sources_.end() || std::ranges::any_of(holder->columns, is_open)) return std::nullopt;
+  if (has_outer_join_)
+    throw refusal{node.position, "beside an outer join, an alias cannot stand for its row",
+                  joined("write json_build_object('id', ", to_sql(node.path), ".id, ...)")};
+  auto out = call_of("json_build_object", {}, node.position);
+  const auto add = [&](const std::string& name, syntax value) {
+    out.arguments.push_back({syntax::kind::string, name, {}, node.position});
+    out.arguments.push_back(std::move(value));
+  };
+  for (const auto& item : holder->columns)
+    if (!item.is_star)
+      add(item.name, item.value);
+    else
+      for (const auto& each : item.description->columns)
+        add(each.name, registry_->column_of(item.value, each.name));
+  return out;
+}
+
 void name_scope::resolve(syntax& node) const {
+  constexpr std::string_view takers_of_rows[] = {"json_agg", "jsonb_agg", "array_agg", "to_json", "to_jsonb"};
   if (node.column_id) return;
+  if (registry_ != nullptr && node.of == syntax::kind::call
+      && std::ranges::contains(takers_of_rows, node.name) && !node.arguments.empty())
+    if (auto object = whole_row(node.arguments.front())) node.arguments.front() = std::move(*object);
   for (auto& each : node.arguments)
     resolve(each);
   if (!node.reads_record()) return;

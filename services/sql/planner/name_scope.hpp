@@ -78,6 +78,8 @@ private:
   void add(source added, size_t position);
   // Removes the qualifier from the node's path.
   const source* take_qualifier(syntax& node) const;
+  // The object for an alias that stands for a whole row. None if the node is no such name.
+  [[nodiscard]] std::optional<syntax> whole_row(const syntax& node) const;
   [[nodiscard]] bool claims(syntax node, bool by_name) const;
   [[nodiscard]] bool may_have_more() const;
   [[nodiscard]] const source& find_only_source(const syntax& node) const;
@@ -91,6 +93,7 @@ private:
   const name_scope* outer_;
   column_registry* registry_;
   size_t depth_;
+  bool has_outer_join_ = false;
   std::vector<std::string> aliases_; // also of the sources that are still to come
   std::vector<std::string> topics_;  // each with a name of its own
   std::vector<source> sources_;

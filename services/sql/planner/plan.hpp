@@ -16,7 +16,7 @@ namespace pessoa::sql {
 
 using descriptions_by_topic = std::map<std::string, std::shared_ptr<const types::record_description>>;
 
-// The meaning of empty text in a member.
+// The meaning of empty text in a member. Among linked_parts, an earlier one outweighs a later one.
 enum class empty_text : uint8_t { text, null, by_other_values };
 
 // A column of a source.
@@ -32,10 +32,16 @@ struct field {
   member_use use = {};          // left empty under the first rules
   // Within the source's description, also under rules that do not compute by it. Null if that has no such column.
   const types::described_column* described = nullptr;
+  // -- of a part that expressions take from another field, and that is here only for the reader; see part_values.hpp ---
+  std::optional<size_t> holder = {}; // the slot of that field, whose path lacks the last step
+  std::string written = {};          // as the statement can name it, if that is not its path
 
   [[nodiscard]] bool is_member() const { return from == origin::member || from == origin::key_member; }
   [[nodiscard]] bool is_star() const { return from == origin::member && path.empty(); }
 };
+
+// A source, and the slot of one of its fields.
+using field_place = std::pair<size_t, size_t>;
 
 // The index of a source's own columns in a row.
 constexpr size_t place_in_row(size_t source) { return source % sources_max; }
@@ -108,9 +114,16 @@ struct output_column {
 // Members that a query matches with each other. The one run of a query that ends decides how.
 struct linked_members {
   std::shared_ptr<member_use> root;
-  std::vector<std::pair<size_t, size_t>> places; // sources and slots
+  std::vector<field_place> places;
   // The kinds of text that their readers have met, on any thread. See member_spellings.
   std::shared_ptr<std::atomic<int>> kinds = std::make_shared<std::atomic<int>>();
+};
+
+// Parts of members whose values one expression gives. If their other values make their empty text NULL, the one run of a query
+// that ends notes that in their uses.
+struct linked_parts {
+  std::vector<field_place> places;
+  member_uses uses;
 };
 
 struct tree_plan;
@@ -130,6 +143,7 @@ struct plan {
   bool only_lists = false; // it ends, and neither groups nor joins
   std::vector<std::string> warnings = {};
   std::vector<linked_members> links = {}; // each matched member is in one
+  std::vector<linked_parts> parts = {};
   typed_operations operations = {};
   // -- of an INSERT ---
   types::record_description results = {};

@@ -37,6 +37,7 @@ std::string name_tree_construct(const syntax& node) {
   if (node.query) return "a subquery";
   if (node.has_over) return "OVER";
   if (is_unnest(node)) return node.name;
+  if (node.is_operation(element_operation)) return "a subscript of an expression";
   if (!is_aggregate(node) || !keeps_all_inputs(node)) return {};
   return node.name + (node.is_distinct ? " with DISTINCT" : "");
 }
@@ -130,7 +131,9 @@ void plan_records(statement& of, const plan_options& options, plan& out) {
   }
 }
 
-void compile_statement(statement& of, const plan_options& options, plan& out) {
+void compile_statement(statement& of, plan_options options, plan& out) {
+  if (!of.target && !of.select.empty() && options.rules == rule_set::current)
+    options.rules = rule_set::fourth;
   out.ends = options.now_micros.has_value();
   if (!out.ends) check_continuous(of);
   if (needs_tree(of, options))

@@ -1,6 +1,7 @@
 #include "services/sql/planner/row_scope.hpp"
 
 #include "services/sql/evaluator/json_paths.hpp"
+#include "services/sql/evaluator/json_values.hpp"
 #include "services/sql/evaluator/member_links.hpp"
 #include "services/sql/evaluator/operators.hpp"
 #include "services/sql/planner/described_fields.hpp"
@@ -58,13 +59,6 @@ std::vector<const syntax*> compared_operands(const syntax& node) {
   return out;
 }
 
-// Visits the columns that the value is made of, as in trim(a), but not those that only choose it.
-void visit_ingredients(const syntax& node, const std::function<void(const syntax&)>& visit) {
-  if (node.of == syntax::kind::column) visit(node);
-  for (size_t i = 0; i < node.argument_count(); ++i)
-    if (!chooses_case(node, i)) visit_ingredients(node.arguments[i], visit);
-}
-
 bool is_text_test(const syntax& node) {
   return !compared_operands(node).empty() || node.is_operation("~") || node.is_operation("~*");
 }
@@ -120,17 +114,14 @@ field field_of(const syntax& node) {
   return out;
 }
 
-std::optional<syntax> column_behind(const syntax& node) {
-  if (node.of == syntax::kind::column) return node;
-  if (node.stands_for) return *node.stands_for;
-  return node.is_operation("->") ? column_behind_arrows(node) : std::nullopt;
-}
-
 std::optional<syntax> column_behind_arrows(const syntax& node) {
   if ((!node.is_operation("->") && !node.is_operation("->>")) || node.arguments.size() != 2)
     return std::nullopt;
   const auto& key = node.arguments[1];
-  auto out = column_behind(node.arguments[0]);
+  const auto& holder = node.arguments[0];
+  auto out = holder.of == syntax::kind::column ? holder
+             : holder.is_operation("->")       ? column_behind_arrows(holder)
+                                               : std::nullopt;
   constexpr size_t index_digits_max = 9;
   const bool is_index = key.of == syntax::kind::number && key.name.size() <= index_digits_max
                         && key.name.find_first_not_of("0123456789") == std::string::npos;
@@ -138,6 +129,13 @@ std::optional<syntax> column_behind_arrows(const syntax& node) {
   out->path.push_back(is_index ? path_step{{}, std::stoi(key.name)} : path_step{key.name});
   out->is_guess = out->is_guess || is_index; // an array may be shorter
   return out;
+}
+
+bool takes_part(const syntax& node) {
+  if (node.is_operation(member_operation) || node.is_operation(element_operation)) return true;
+  return (node.is_operation("->") || node.is_operation("->>")) && node.arguments.size() == 2
+         && !column_behind_arrows(node)
+         && contains(node.arguments.front(), std::mem_fn(&syntax::is_reference));
 }
 
 bool is_record_part(const std::string& name) { return origins_by_name().contains(name); }
@@ -155,27 +153,16 @@ row_scope::row_scope(std::vector<const syntax*> clauses, const plan_options& opt
     if (node.reads_record()) columns.emplace(std::pair{node.source, to_text(node)}, &node);
   });
   for (const auto& [text, node] : columns) {
-    auto& fields = out.sources[node->source].fields;
     auto wanted = field_of(*node);
     const auto known = out.sources[node->source].slot_of(wanted);
-    slots_[text] = known.value_or(fields.size());
-    if (known) continue;
-    wanted.described = find_described(out.sources[node->source], wanted);
-    fields.push_back(std::move(wanted));
-    uses_[node->source].push_back(std::make_shared<member_use>());
+    slots_[text] = known ? *known : add_field(node->source, std::move(wanted));
   }
-  auto field_at = [&](const syntax& node) -> field& {
-    return out.sources[node.source].fields[slot_of(node)];
-  };
   for_each_node([&](const syntax& node) {
-    if (node.reads_record() && !node.is_guess) field_at(node).is_guess = false;
-    if (is_null_test(node))
-      visit_ingredients(node, [&](const syntax& tested) { field_at(tested).is_tested_for_null = true; });
-    if (node.of == syntax::kind::call && node.name == "coalesce")
-      visit_ingredients(node, [&](const syntax& each) { field_at(each).has_alternative = true; });
+    if (node.reads_record() && !node.is_guess)
+      out.sources[node.source].fields[slot_of(node)].is_guess = false;
   });
   for_each_node([&](const syntax& node) {
-    if (const auto named = column_behind_arrows(node)) watch_name(*named, out.sources[named->source]);
+    if (const auto named = column_behind_arrows(node)) watch_name(*named, out.tree != nullptr);
   });
   for_each_node([&](const syntax& node) {
     if (!is_null_test(node)) return;
@@ -187,6 +174,7 @@ row_scope::row_scope(std::vector<const syntax*> clauses, const plan_options& opt
       return false;
     });
   });
+  if (!out.tree) note_null_tests();
 }
 
 void row_scope::for_each_node(const std::function<void(const syntax&)>& visit) const {
@@ -200,37 +188,80 @@ std::pair<size_t, size_t> row_scope::place_of(const syntax& node) const {
 }
 
 // No expression reads this field. It makes the reader check the name and the order, as it checks those of columns.
-void row_scope::watch_name(const syntax& column, source_plan& source) {
+void row_scope::watch_name(const syntax& column, bool has_tree) {
   auto watched = field_of(column);
-  const auto slot = source.slot_of(watched).value_or(source.fields.size());
+  // A name behind an index may be absent only because the array is shorter, so it fails only beside a similar one.
+  watched.has_alternative = has_tree && column.is_guess && !column.path.back().index;
+  watched.is_guess = column.is_guess && !watched.has_alternative;
+  const auto known = sources_[column.source].slot_of(watched);
+  const auto slot = known ? *known : add_field(column.source, std::move(watched));
   slots_.emplace(std::pair{column.source, to_text(column)}, slot);
-  arrow_uses_.emplace(std::pair{column.source, slot}, std::make_shared<member_use>());
-  if (slot < source.fields.size()) return;
-  watched.is_guess = column.is_guess;
-  watched.described = find_described(source, watched);
-  watched_slots_.emplace(column.source, slot);
-  source.fields.push_back(std::move(watched));
-  uses_[column.source].push_back(std::make_shared<member_use>());
+  arrow_use({column.source, slot});
+  if (!known) watched_slots_.emplace(column.source, slot);
+}
+
+bool row_scope::is_ingredient(const syntax& node) const {
+  return node.of == syntax::kind::column || node.of == syntax::kind::computed
+         || (resolve_first_ && takes_part(node));
+}
+
+std::vector<field_place> row_scope::fields_behind(const syntax& node) const {
+  if (node.of == syntax::kind::column) return {{node.source, slot_of(node)}};
+  auto part = node;
+  if (part.is_operation("->>")) part.name = "->";
+  std::vector<field_place> out;
+  for (const auto& each : compiler_.compile(part).members)
+    if (const auto at = place_of(*each)) out.push_back(*at);
+  return out;
+}
+
+void row_scope::visit_ingredients(const syntax& node, const std::function<void(field_place)>& visit) const {
+  if (is_ingredient(node)) {
+    std::ranges::for_each(fields_behind(node), visit);
+    return;
+  }
+  for (size_t i = 0; i < node.argument_count(); ++i)
+    if (!chooses_case(node, i)) visit_ingredients(node.arguments[i], visit);
+}
+
+const syntax* row_scope::only_ingredient(const syntax& node, const syntax* found, bool& reads_more) const {
+  if (is_ingredient(node)) {
+    reads_more = reads_more || (found != nullptr && !are_same(node, *found));
+    return &node;
+  }
+  reads_more =
+      reads_more || is_aggregate(node) || node.of == syntax::kind::window_bound || node.is_reference();
+  for (const auto& each : node.arguments)
+    found = only_ingredient(each, found, reads_more);
+  return found;
+}
+
+expression row_scope::compile_probe(const syntax& condition, const syntax& member) const {
+  const auto read = compiler_.compile(member);
+  const expression_compiler probe{
+      compiler_.zone(), compiler_.now_micros(), compiler_.rules(), [&](const syntax& node) {
+        if (!are_same(node, member)) return column_behind_arrows(node) ? std::nullopt : resolve(node);
+        return std::optional{make_column(read.of, 0, 0, read.label, {}, read.described)};
+      }};
+  return probe.compile(condition);
 }
 
 // No list of forms would have them all: length(x) = 0, x ~ '^$', x NOT LIKE '_%' and so on. So the condition is tried.
 const syntax* row_scope::member_searched_for_empty_text(const syntax& condition) const {
-  const syntax* member = nullptr;
-  const bool reads_more = contains(condition, [&member](const syntax& node) {
-    if (member == nullptr && node.of == syntax::kind::column) member = &node;
-    return is_aggregate(node) || node.of == syntax::kind::window_bound
-           || (node.is_reference() && (member == nullptr || !are_same(node, *member)));
-  });
-  if (reads_more || member == nullptr || !field_of(*member).is_member()) return nullptr;
-  if (!uses_[member->source][slot_of(*member)]->is_read_as_text) return nullptr;
-  const auto [index, slot] = place_of(*member);
+  bool reads_more = false;
+  const auto* member = only_ingredient(condition, nullptr, reads_more);
+  const auto is_read_as_text = [this](field_place at) {
+    const auto& read = sources_[at.first].fields[at.second];
+    return (read.is_member() || read.holder) && uses_[at.first][at.second]->is_read_as_text;
+  };
+  if (reads_more || member == nullptr || std::ranges::none_of(fields_behind(*member), is_read_as_text))
+    return nullptr;
   try {
-    const auto test = compiler_.compile(condition);
-    values columns(slot + 1);
-    row in{};
-    in[index] = columns.data();
+    const auto test = compile_probe(condition, *member);
+    values columns(1);
+    const row in{columns.data()};
     const auto answer_for = [&](value cell) -> std::optional<bool> {
-      columns[slot] = std::move(cell);
+      columns.front() = std::move(cell);
       try {
         if (const auto answer = test.evaluate(in); !is_null(answer)) return std::get<bool>(answer);
       } catch (const data_error&) {
@@ -248,19 +279,29 @@ const syntax* row_scope::member_searched_for_empty_text(const syntax& condition)
   }
 }
 
+void row_scope::note_null_tests() {
+  const auto field_at = [this](field_place at) -> field& { return sources_[at.first].fields[at.second]; };
+  for_each_node([&](const syntax& node) {
+    if (is_null_test(node))
+      visit_ingredients(node, [&](field_place at) { field_at(at).is_tested_for_null = true; });
+    if (node.of == syntax::kind::call && node.name == "coalesce")
+      visit_ingredients(node, [&](field_place at) { field_at(at).has_alternative = true; });
+  });
+}
+
 void row_scope::decide_members(plan& out) const {
   auto keeps_text = watched_slots_;
-  const auto keep_text = [&](const syntax& member) { keeps_text.emplace(member.source, slot_of(member)); };
   for_each_node([&](const syntax& node) {
     const auto operands = compared_operands(node);
     if (std::ranges::any_of(operands, [](const syntax* each) { return is_empty_constant(*each); }))
       for (const auto* each : operands)
-        visit_ingredients(*each, [&](const syntax& member) {
-          keep_text(member);
-          uses_[member.source][slot_of(member)]->constants.emplace();
+        visit_ingredients(*each, [&](field_place at) {
+          keeps_text.insert(at);
+          uses_[at.first][at.second]->constants.emplace();
         });
     for (const auto& test : plain_tests_of(node))
-      if (const auto* member = member_searched_for_empty_text(test)) keep_text(*member);
+      if (const auto* member = member_searched_for_empty_text(test))
+        keeps_text.insert_range(fields_behind(*member));
   });
   const auto otherwise = out.ends || out.revises_results() ? empty_text::by_other_values : empty_text::text;
   for (size_t source = 0; source < out.sources.size(); ++source)
@@ -270,13 +311,14 @@ void row_scope::decide_members(plan& out) const {
       const auto* type = out.sources[source].type_of(each);
       if (type != nullptr && holds_text(*type))
         use.uses_type = use.uses_type || use.is_converted; // its empty text would be NULL otherwise
-      else if (each.is_member() && !keeps_text.contains({source, slot}))
+      else if ((each.is_member() || each.holder) && !keeps_text.contains({source, slot}))
         each.empty_is = use.is_converted ? empty_text::null : otherwise;
       use.is_never_empty = each.empty_is == empty_text::null;
       each.use = use;
       if (const auto found = arrow_uses_.find({source, slot}); found != arrow_uses_.end())
         add_comparisons(each.use, *found->second);
     }
+  decide_parts(out);
 }
 
 std::vector<linked_members> row_scope::links() const {
@@ -324,6 +366,7 @@ expression row_scope::arrow(const syntax& node, const syntax& named) const {
                            compiler_);
   const auto slot = slot_of(named);
   out.members = {arrow_uses_.at({named.source, slot})};
+  if (out.of == type::text) return with_parts_of({out}, out, compiler_);
   out.described = shared_type_of(sources_[named.source], sources_[named.source].fields[slot]);
   return out;
 }
@@ -335,7 +378,8 @@ std::optional<expression> row_scope::resolve(const syntax& node) const {
                   "use it in the select list, HAVING or ORDER BY, and not inside another"};
   if (node.of == syntax::kind::star)
     throw refusal{node.position, "* stands on its own in the select list", "name a column, or write _value"};
-  if (const auto named = node.is_operation("->") ? column_behind_arrows(node) : std::nullopt)
+  if (const auto named =
+          node.is_operation("->") || resolve_first_ ? column_behind_arrows(node) : std::nullopt)
     return arrow(node, *named);
   return node.reads_record() ? std::optional{column(node)} : std::nullopt;
 }

@@ -1,5 +1,6 @@
 #include "services/sql/planner/tree_compiler.hpp"
 
+#include "services/sql/evaluator/composites.hpp"
 #include "services/sql/evaluator/described_members.hpp"
 #include "services/sql/evaluator/json_values.hpp"
 #include "services/sql/evaluator/operators.hpp"
@@ -65,19 +66,6 @@ void read_fields_as_numbers(expressions& alternatives) {
   for (auto& each : alternatives)
     if (each.of == type::member && !each.described)
       each.described = std::make_shared<const types::data_type>(types::data_type{types::data_kind::decimal});
-}
-
-// Arrays of different types become JSON, and keep their subscripts. Null unless the alternatives are such arrays.
-std::shared_ptr<const types::data_type> unify_arrays(expressions& alternatives,
-                                                     const expression_compiler& compiler) {
-  const auto array = std::ranges::find_if(alternatives, is_array);
-  if (array == alternatives.end() || common_description(alternatives, false)) return nullptr;
-  expressions elements;
-  for (const auto& each : alternatives)
-    if (each.of == type::member) elements.push_back({.of = type::member, .described = element_type_of(each)});
-  for (auto& each : alternatives)
-    if (each.of == type::member) each = to_json(std::move(each), compiler);
-  return array_type_of(common_description(elements, false).get());
 }
 
 class tree_compiler {
@@ -189,12 +177,13 @@ private:
                     element.value.name + " takes a list, and this is "
                         + (list.described ? types::to_string(*list.described) : name_of(list.of)),
                     "name a column that holds an array; cast text that holds JSON with ::json"};
-    expression column{.of = gives_text ? type::text : type::member};
-    if (!gives_text && flattens) column.described = element_type_of(list);
-    if (!gives_text && !flattens && kind == types::data_kind::list)
-      column.described = {list.described, &list.described->parts.at(0).type};
-    auto element_type = element_type_of(list);
-    scope_.define(element, column);
+    auto element_type = element_type_of(list), described = flattens ? element_type : nullptr;
+    if (!flattens && kind == types::data_kind::list)
+      described = {list.described, &list.described->parts.at(0).type};
+    if (gives_text)
+      scope_.define(element, {.of = type::text});
+    else
+      scope_.define_as(element, scope_.compile_elements(element, list, flattens, std::move(described)));
     scope_.define(position, {.of = type::bigint});
     return {std::move(list), element.id(), position.id(),          node.join == join_kind::left,
             gives_text,      flattens,     std::move(element_type)};
@@ -207,12 +196,9 @@ private:
       for (const auto& each : column.value.arguments)
         alternatives.push_back(scope_.compile_any(each));
       read_fields_as_numbers(alternatives);
-      const auto array_type = unify_arrays(alternatives, compiler_);
-      for (const auto& each : column.is_dependent ? std::span{alternatives} : std::span<expression>{})
-        for (const auto& member : each.members)
-          member->union_column = column.id();
-      auto choice = choice_among(alternatives, compiler_);
-      if (array_type) choice.described = array_type;
+      const auto choice = choice_among(alternatives, compiler_);
+      for (const auto& member : column.is_dependent ? choice.members : member_uses{})
+        member->choice = choice.members.front().get();
       scope_.define(column, choice);
       for (size_t i = 0; i < alternatives.size(); ++i)
         out.branches[i].push_back({column.id(), std::move(alternatives[i])});
@@ -272,15 +258,23 @@ private:
 
   key_plan compile_key(const column_definition& key) const {
     if (key.is_exact || key.is_dependent) return {scope_.compile_any(key.value), true};
-    if (!key.compared_with) return {as_key(scope_.compile_any(key.value), plan_.zone)};
+    if (!key.compared_with) return {as_key(scope_.compile_any(key.value), compiler_)};
     auto keys = compile_keys(key.value, *key.compared_with, compiler_);
-    return {keys.has_type ? std::move(keys.first) : as_key(std::move(keys.first), plan_.zone)};
+    return {keys.has_type ? std::move(keys.first) : as_key(std::move(keys.first), compiler_)};
+  }
+
+  // It must not tell rows apart whose stars are equal by value.
+  key_plan compile_part_of_star(const column_definition& key) const {
+    auto part = scope_.compile_any(key.value);
+    return {family_of(part) != type_family::none ? as_key(std::move(part), compiler_)
+                                                 : with_composite_keys(std::move(part), compiler_)};
   }
 
   aggregate_plan compile_aggregate(const logical_plan& node) {
     aggregate_plan out{.is_distinct = node.is_distinct};
     for (const auto& each : node.columns) {
-      out.keys.push_back(compile_key(each));
+      out.keys.push_back(node.is_distinct && each.is_dependent ? compile_part_of_star(each)
+                                                               : compile_key(each));
       out.key_columns.push_back(each.id());
       scope_.define_as(each, key_column(out.keys.back().value, each.id()));
     }

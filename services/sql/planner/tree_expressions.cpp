@@ -3,9 +3,9 @@
 #include "services/sql/evaluator/described_members.hpp"
 #include "services/sql/evaluator/json_paths.hpp"
 #include "services/sql/evaluator/json_values.hpp"
+#include "services/sql/evaluator/mixed_types.hpp"
 #include "services/sql/evaluator/operators.hpp"
 #include "services/sql/execution/result_row.hpp"
-#include "services/sql/planner/described_fields.hpp"
 #include "services/sql/values/value_codec.hpp"
 
 #include <algorithm>
@@ -23,17 +23,20 @@ namespace {
       "write WHERE at > now() - interval '24 hours'; or use the record's _time"};
 }
 
-// The column that the arrows begin with, if they begin with a computed one.
-bool reads_computed(const syntax& node) {
-  return node.of == syntax::kind::computed || node.is_operation(planned_operation::element)
-         || (node.is_operation("->") && reads_computed(node.arguments.front()));
+// None unless the key is a constant name or index.
+std::optional<path_step> constant_step(const expression& key) {
+  const auto constant = key.is_constant ? key.evaluate({}) : value{};
+  if (const auto* index = std::get_if<int64_t>(&constant))
+    return path_step{{}, static_cast<int32_t>(std::clamp<int64_t>(*index, -INT32_MAX, INT32_MAX))};
+  const auto* name = std::get_if<std::string>(&constant);
+  return name != nullptr ? std::optional{path_step{*name}} : std::nullopt;
 }
 
 } // namespace
 
 tree_expressions::tree_expressions(const std::vector<const syntax*>& clauses, const plan_options& options,
                                    plan& out)
-    : is_view_(!out.ends),
+    : is_view_(!out.ends), sources_(out.sources),
       rows_(clauses, options, out, [this](const syntax& node) { return resolve(node); }) {
   for (const auto* clause : clauses)
     for_each_part(*clause, [this](const syntax& node) {
@@ -64,7 +67,12 @@ void tree_expressions::define_as(const column_definition& column, expression rea
 }
 
 expression tree_expressions::compile_any(const syntax& node) const {
-  return node.of == syntax::kind::star ? rows_.padded_star(node) : compiler().compile(node);
+  if (node.of != syntax::kind::star) return compiler().compile(node);
+  auto out = rows_.padded_star(node);
+  if (const auto& source = sources_[node.source]; source.uses_description)
+    out.described = std::make_shared<const types::data_type>(
+        types::data_type{.kind = types::data_kind::record, .parts = source.description->columns});
+  return out;
 }
 
 expression tree_expressions::compile_column(const column_definition& column) const {
@@ -81,34 +89,38 @@ expression tree_expressions::compile_column(const column_definition& column) con
   return out;
 }
 
-std::optional<expression> tree_expressions::resolve(const syntax& node) const {
+std::optional<expression> tree_expressions::resolve(const syntax& node) {
   if (node.of == syntax::kind::computed) return readers_.at(*node.column_id);
   if (node.has_over || is_unnest(node))
     throw refusal{node.position, node.name + " cannot stand here",
                   "put it into the select list of a subquery, and use that subquery's column"};
   if (is_view_ && reads_clock(node)) return compile_clock(node);
-  if (node.is_operation(planned_operation::element)) return compile_element(node);
+  if (node.is_operation(element_operation)) return compile_element(node);
   if (node.of == syntax::kind::call && node.name == "array") return compile_array(node);
-  if (node.is_operation("->") && reads_computed(node) && !column_behind_arrows(node))
+  if (takes_part(node))
     return compile_part(node, compiler().compile(node.arguments.front()),
                         compiler().compile(node.arguments.back()));
   return node.of == syntax::kind::operation ? compile_planned(node) : std::nullopt;
 }
 
 // Arrays count from 1, and those of JSON from 0.
-expression tree_expressions::compile_element(const syntax& node) const {
+expression tree_expressions::compile_element(const syntax& node) {
   auto arguments = compile_arguments(node);
   auto out = arguments.front();
-  if (is_array(out)) return compile_subscripts(node, std::move(arguments), compiler());
-  const syntax arrow{syntax::kind::operation, "->", {node.arguments.front()}, node.position};
+  if (is_array(out)) {
+    auto element = compile_subscripts(node, std::move(arguments), compiler());
+    rows_.trace_part(element, out.members, path_step::any_leaf(), true);
+    return element;
+  }
   for (const auto& subscript : arguments | std::views::drop(1))
-    out = compile_part(arrow, out, subscript);
+    out = compile_part(node, out, subscript);
   return out;
 }
 
 // Only here can it be a column or be unnested, which needs the type of its elements.
 expression tree_expressions::compile_array(const syntax& node) const {
   auto arguments = compile_arguments(node);
+  if (std::ranges::none_of(arguments, is_array)) fit_mixed_types(arguments, compiler());
   auto typed = arguments;
   const auto choice = std::ranges::any_of(arguments, is_array) || arguments.empty()
                           ? expression{}
@@ -128,13 +140,19 @@ expressions tree_expressions::compile_arguments(const syntax& node) const {
 }
 
 // A part of a described column keeps its type.
-expression tree_expressions::compile_part(const syntax& arrow, const expression& holder,
-                                          const expression& key) const {
-  auto out = compile_arrow(arrow, {holder, key}, compiler());
-  if (!holder.described || !key.is_constant) return out;
-  const auto step = is_number(key.of) ? path_step{{}, 0} : path_step{to_text(key.evaluate({}))};
-  if (const auto* part = find_part(*holder.described, step)) out.described = {holder.described, &part->type};
-  return out;
+expression tree_expressions::compile_part(const syntax& node, const expression& holder,
+                                          const expression& key) {
+  const bool is_arrow = node.name.starts_with("->");
+  auto out =
+      compile_arrow(is_arrow ? node : syntax{syntax::kind::operation, "->", node.arguments, node.position},
+                    {holder, key}, compiler());
+  const auto step = constant_step(key);
+  if (!step) return out;
+  if (const auto* part =
+          holder.described && out.of == type::member ? find_part(*holder.described, *step) : nullptr)
+    out.described = {holder.described, &part->type};
+  rows_.trace_part(out, holder.members, *step, !is_arrow);
+  return out.of == type::text ? with_parts_of({out}, out, compiler()) : out;
 }
 
 std::optional<expression> tree_expressions::compile_planned(const syntax& node) const {
@@ -203,7 +221,18 @@ clock_filter_plan tree_expressions::compile_clock_filter(const syntax& condition
           condition.name.contains('='), timed == 1 ? above : below};
 }
 
-void tree_expressions::finish(plan& out) const {
+expression tree_expressions::compile_elements(const column_definition& column, const expression& list,
+                                              bool flattens,
+                                              std::shared_ptr<const types::data_type> described) {
+  auto out = make_column(type::member, 0, column.id(), {}, {}, std::move(described));
+  rows_.trace_part(out, list.members, flattens ? path_step::any_leaf() : path_step::any_element(), true,
+                   column.column.name);
+  out.label = column.column.name;
+  return out;
+}
+
+void tree_expressions::finish(plan& out) {
+  rows_.note_null_tests();
   rows_.decide_members(out);
   out.links = rows_.links();
 }

@@ -270,6 +270,11 @@ std::optional<std::string> cell_type::spell_time_constant(const std::string& tex
                                                : format_time(time->micros, type_->has_zone);
 }
 
+std::optional<std::string> cell_type::read_raw_bytes(const value& cell) const {
+  const auto hex = read(cell);
+  return hex ? parse_hex(to_text(*hex).substr(hex_prefix.size())) : std::nullopt;
+}
+
 value cell_type::sort_key(const value& cell) const {
   auto key = read(cell);
   return key ? std::move(*key) : sql::sort_key(cell, zone_);

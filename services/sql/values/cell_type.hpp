@@ -43,6 +43,9 @@ public:
   // Such a constant as a cell of a date or a timestamp is spelt. None if it is no time.
   [[nodiscard]] std::optional<std::string> spell_time_constant(const std::string& text) const;
 
+  // None for a misfit. Requires: the type is bytes.
+  [[nodiscard]] std::optional<std::string> read_raw_bytes(const value& cell) const;
+
   [[nodiscard]] value sort_key(const value& cell) const;
   // The cell with its normal spelling, for append_group_key() and append_join_key().
   [[nodiscard]] value as_key(value cell) const;

@@ -163,7 +163,7 @@ value normalized(const value& of) {
 void append_group_key(std::string& out, const value& of) {
   if (const auto* text = std::get_if<std::string>(&of)) return append_bytes(out += 's', *text);
   if (const auto* respelt = std::get_if<respelt_text>(&of))
-    return append_bytes(out += 's', respelt->text->normal);
+    return append_bytes(out += respelt->text->is_tree ? 'j' : 's', respelt->text->normal);
   if (is_null(of))
     out += 'n';
   else

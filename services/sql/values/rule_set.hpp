@@ -14,7 +14,10 @@ enum class rule_set : uint8_t {
   // An interval moves a date on the wall clock, "007" never equals the JSON number 7, and greatest(x, '8') is a number.
   // Described columns have their types and defaults.
   third = 3,
-  current = third
+  // Objects and arrays compare by value, described values of related types convert to one, and bytes are no text.
+  // Only a SELECT has these, because it stores nothing.
+  fourth = 4,
+  current = third // of a new query that stores its rules
 };
 
 } // namespace pessoa::sql

@@ -93,13 +93,19 @@ const std::string* text_in(const value& of) {
   return tree != nullptr ? &tree->text : nullptr;
 }
 
-value make_respelt(std::string own, std::string normal) {
-  if (own == normal) return own;
+value make_respelt(std::string own, std::string normal, bool is_tree) {
+  if (own == normal) return is_tree ? value{json_tree{std::move(own)}} : value{std::move(own)};
   return respelt_text{std::make_shared<const respelt_text::spellings>(
-      respelt_text::spellings{std::move(own), std::move(normal)})};
+      respelt_text::spellings{std::move(own), std::move(normal), is_tree})};
+}
+
+bool is_respelt_tree(const value& of) {
+  const auto* respelt = std::get_if<respelt_text>(&of);
+  return respelt != nullptr && respelt->text->is_tree;
 }
 
 value as_spelt(value of) {
+  if (is_respelt_tree(of)) return json_tree{to_text(of)};
   if (std::holds_alternative<respelt_text>(of)) return to_text(of);
   return of;
 }
@@ -211,7 +217,8 @@ std::string to_text(const value& of) {
 }
 
 void append_json(std::string& out, const value& of) {
-  if (std::holds_alternative<std::string>(of) || std::holds_alternative<respelt_text>(of))
+  if (std::holds_alternative<std::string>(of)
+      || (std::holds_alternative<respelt_text>(of) && !is_respelt_tree(of)))
     append_json_string(out, *text_in(of));
   else if (const auto* json = text_in(of))
     out += *json;

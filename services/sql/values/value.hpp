@@ -49,9 +49,11 @@ struct json_tree {
 
 // A member's string that stands for a number or a time, and has a normal spelling other than its own, as "5.00" has "5".
 // Keys and equality go by that one. See plan::matches_spellings(). Results have the string again.
+// A key can also be such an object or array (composites.hpp).
 struct respelt_text {
   struct spellings {
     std::string own, normal;
+    bool is_tree = false;
   };
   std::shared_ptr<const spellings> text;
 };
@@ -72,8 +74,9 @@ inline bool is_empty_text(const value& of) {
 // The bytes of a text or of JSON; null for other values.
 const std::string* text_in(const value& of);
 
-value make_respelt(std::string own, std::string normal);
-// A respelt text as its own string; any other value as it is.
+value make_respelt(std::string own, std::string normal, bool is_tree = false);
+bool is_respelt_tree(const value& of);
+// A respelt value in its own spelling; any other value as it is.
 value as_spelt(value of);
 
 // Both throw data_error outside the years 1 to 9999, or beyond 64 bits.

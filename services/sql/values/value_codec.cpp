@@ -49,7 +49,7 @@ void append_value(std::string& out, const value& of) {
   if (const auto* number = std::get_if<json_number>(&of)) return append_bytes(out += 'x', number->text);
   if (const auto* tree = std::get_if<json_tree>(&of)) return append_bytes(out += 'j', tree->text);
   if (const auto* respelt = std::get_if<respelt_text>(&of)) {
-    append_bytes(out += 'r', respelt->text->own);
+    append_bytes(out += respelt->text->is_tree ? 'R' : 'r', respelt->text->own);
     return append_bytes(out, respelt->text->normal);
   }
   if (const auto* whole = std::get_if<int64_t>(&of)) return append_integer(out += 'i', *whole);
@@ -124,9 +124,10 @@ value take_value(std::string_view& in) {
     return json_number{take_bytes(in)};
   case 'j':
     return json_tree{take_bytes(in)};
-  case 'r': {
+  case 'r':
+  case 'R': {
     auto own = take_bytes(in);
-    return make_respelt(std::move(own), take_bytes(in));
+    return make_respelt(std::move(own), take_bytes(in), tag == 'R');
   }
   default:
     throw_damaged();
