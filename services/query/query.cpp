@@ -50,10 +50,7 @@ public:
     PESSOA_TRY(const auto offsets, supply_.note_ends([this] { return hooks_.check(0); }));
     for (const auto each : offsets)
       progress_.push_back({.wanted = each});
-    for (const auto& linked : planned_.plan->links)
-      if (std::ranges::any_of(linked.root->stand_ins,
-                              [](const std::string& each) { return sql::normal_number(each) != each; }))
-        decide_spellings(linked, nullptr);
+    decide_for_unread_values();
     query_.step();
     if (const auto notice = plan_.zone.take_notice(plan_.wording)) hooks_.say(*notice);
     for (size_t source = 0; source < plan_.sources.size(); ++source)
@@ -74,6 +71,23 @@ private:
     const bool may_end_early = plan_.sources[source].may_end_early;
     return ahead(source).content_of(member, may_end_early ? summary_.records + limited_look_ahead_records
                                                           : UINT64_MAX);
+  }
+
+  // The other decisions wait until a reader meets a value for which they matter.
+  void decide_for_unread_values() {
+    const auto meets_unread = [this](sql::field_place at) {
+      return plan_.sources[at.first].fields[at.second].use.meets_unread_values;
+    };
+    for (const auto& linked : plan_.links)
+      if (std::ranges::any_of(linked.places, meets_unread)
+          || std::ranges::any_of(linked.root->stand_ins,
+                                 [](const std::string& each) { return sql::normal_number(each) != each; }))
+        decide_spellings(linked, nullptr);
+    for (const auto& linked : plan_.parts)
+      if (const auto [source, slot] = linked.places.front();
+          plan_.sources[source].fields[slot].empty_is == sql::empty_text::by_other_values
+          && std::ranges::any_of(linked.places, meets_unread))
+        decide_empty_text(linked);
   }
 
   // Of a member, and of those with which it is matched.

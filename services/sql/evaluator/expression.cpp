@@ -19,6 +19,7 @@ expression folded(expression of, bool is_unreachable = false) {
     auto out = make_constant(of.of, of.evaluate({}));
     out.position = of.position;
     out.described = of.described;
+    if (of.members.size() == 1 && !of.members.front()->parts.empty()) out.members = of.members;
     out.integer_bits = of.integer_bits;
     if (of.wall_clock) out.wall_clock = make_constant(of.of, of.wall_clock({})).evaluate;
     return out;

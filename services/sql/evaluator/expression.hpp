@@ -40,6 +40,8 @@ struct member_use {
   std::set<std::string, std::less<>> range_starts, range_ends;
   bool is_never_empty =
       false; // its empty text is NULL, by the statement; or by its other values, see linked_parts
+  // It is a part, and the expression that gives it also gives values that no reader sees. So it cannot wait with its decisions.
+  bool meets_unread_values = false;
   // A described type decides a result, and also by its order. Such a use leaves none of the findings above.
   bool uses_type = false, uses_order = false;
   std::shared_ptr<member_use>

@@ -96,12 +96,12 @@ void row_scope::trace_part(expression& part, const member_uses& holders, const p
   const auto use_at = [&](field_place at) { return is_field ? uses_[at.first][at.second] : arrow_use(at); };
   std::vector<field_place> places;
   member_uses fields, built;
-  bool may_be_elsewhere = false;
+  bool has_unknown_holder = false;
   std::set<const member_use*> seen;
   visit_holders(holders, seen, [&](const member_use& holder) {
     if (const auto at = place_of(holder))
       return fields.push_back(use_at(places.emplace_back(place_part(*at, step, is_field))));
-    may_be_elsewhere = true;
+    has_unknown_holder = has_unknown_holder || holder.parts.empty();
     for (const auto& [own_step, members] : holder.parts)
       if (step.index ? own_step.index.has_value() : own_step == step)
         for (const auto& each : members)
@@ -109,13 +109,17 @@ void row_scope::trace_part(expression& part, const member_uses& holders, const p
   });
   for (const auto& [source, slot] : places) {
     auto& each = sources_[source].fields[slot];
-    if (!step.index && !may_be_elsewhere) each.is_guess = false;
+    if (!step.index && built.empty()) each.is_guess = false;
+    if (has_unknown_holder) each.has_alternative = true;
     if (each.written.empty()) each.written = written;
     if (places.size() > 1) uses_[source][slot]->choice = fields.front().get();
   }
   part.members = fields;
   part.members.append_range(built);
   if (!is_field || part.members.empty() || part.of != type::member) return;
+  if (has_unknown_holder || std::ranges::any_of(built, [this](const auto& each) { return !place_of(*each); }))
+    for (const auto& each : part.members)
+      each->meets_unread_values = true;
   if (!places.empty()) link_parts(places);
   follow_field_rules(part, std::move(fields), compiler_.zone());
 }
