@@ -11,6 +11,7 @@ target_include_directories(pessoa_connect_state PUBLIC $<BUILD_INTERFACE:${CMAKE
 pessoa_library(pessoa_connect_runtime PLANTED
   SOURCES
     runtime/context.cpp
+    runtime/cut_writer.cpp
     runtime/description_publisher.cpp
     runtime/key_sweep.cpp
     runtime/restored_topics.cpp
@@ -26,6 +27,7 @@ pessoa_library(pessoa_connect_runtime PLANTED
     runtime/output_watch.cpp
     runtime/lost_input.cpp
     runtime/replaced_input.cpp
+    runtime/replacement_watch.cpp
   LINK pessoa_connect_state)
 pessoa_has_coroutines(pessoa_connect_runtime pessoa_connect_runtime_planted)
 

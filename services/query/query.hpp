@@ -25,6 +25,7 @@ struct query_setup {
   // Waits after an outage of the registry, and returns whether to try again. Empty: an outage is an error.
   std::function<bool(const client::error&)> on_registry_outage = {};
   std::optional<uint64_t> rows_max = {}; // of a query that ends, as a further LIMIT
+  bool is_view = false;                  // of an INSERT
 };
 
 // Errors also: unknown_topic; invalid_argument for a statement outside the subset.
@@ -50,7 +51,7 @@ struct query_summary {
 client::result<query_summary> run_query(record_supply& supply, const planned_query& query,
                                         sql::memory_budget& memory, bool skips_bad_records,
                                         const query_hooks& hooks);
-// The same over a cluster's topics, up to the high watermarks of its start.
+// The same over a cluster's topics, as they are at its start.
 client::result<query_summary> run_query(const client::cluster& cluster, const planned_query& query,
                                         sql::memory_budget& memory, bool skips_bad_records,
                                         const query_hooks& hooks);

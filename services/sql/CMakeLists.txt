@@ -30,6 +30,7 @@ pessoa_library(pessoa_sql
     planner/tree_compiler.cpp
     planner/tree_expressions.cpp
     planner/tree_planner.cpp
+    planner/view_description.cpp
     planner/windows.cpp
     operators/changing_grouping.cpp
     operators/clock_filter.cpp
@@ -41,6 +42,7 @@ pessoa_library(pessoa_sql
     operators/row_index.cpp
     operators/row_operator.cpp
     operators/scan.cpp
+    operators/state_table.cpp
     operators/stateless.cpp
     operators/top.cpp
     operators/view.cpp
