@@ -27,11 +27,10 @@ void add_parts(const value& holder, const path_step& step, values& out) {
   }
 }
 
-// Otherwise only its name is checked.
-bool needs_values(const field& part) {
+bool is_always_judged(const field& part) {
   const auto& use = part.use;
-  return part.empty_is != empty_text::text || part.described != nullptr || use.is_converted || use.is_matched
-         || use.is_ordered || !use.constants.empty();
+  return part.described != nullptr || use.is_matched || use.is_ordered || !use.numbers.empty()
+         || !use.constants.empty();
 }
 
 } // namespace
@@ -42,12 +41,22 @@ part_values::part_values(const source_plan& source) : source_(source), values_(s
   std::ranges::sort(slots_, {}, [&source](size_t slot) { return source.fields[slot].path.size(); });
 }
 
-void part_values::find(values& columns, std::vector<bool>& found) {
+// Inside a string that holds JSON, the quotes are escaped.
+bool part_values::may_have_empty_text(size_t slot, const values& columns) const {
+  if (const auto holder = source_.fields[slot].holder) return may_have_empty_text(*holder, columns);
+  const auto* text = text_in(columns[slot]);
+  return text != nullptr && (text->contains("\"\"") || text->contains('\\'));
+}
+
+void part_values::find(values& columns, std::vector<bool>& found, bool wants_all) {
   if (slots_.empty()) return;
   is_wanted_.assign(values_.size(), false);
   for (const auto slot : slots_ | std::views::reverse)
-    if (is_wanted_[slot] || !found[slot] || needs_values(source_.fields[slot]))
-      is_wanted_[slot] = is_wanted_[*source_.fields[slot].holder] = true;
+    if (const auto& part = source_.fields[slot];
+        is_wanted_[slot] || !found[slot] || is_always_judged(part)
+        || ((part.empty_is != empty_text::text || part.use.is_converted)
+            && (wants_all || may_have_empty_text(slot, columns))))
+      is_wanted_[slot] = is_wanted_[*part.holder] = true;
   for (const auto slot : slots_) {
     const auto& part = source_.fields[slot];
     auto& all = values_[slot];

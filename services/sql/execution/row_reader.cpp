@@ -114,10 +114,11 @@ std::string describe(const std::string& topic, record_origin of) {
 row_reader::row_reader(const plan& of, size_t source, part_decoder decode, content_finder find_content)
     : source_(of.sources[source]), index_(place_in_row(source)), wording_(of.wording),
       decode_(std::move(decode)), found_(source_.fields.size()), was_absent_(source_.fields.size()),
-      refuses_repeats_(!source_.is_table && !of.only_lists), refuses_unknown_names_(of.tree != nullptr),
-      empty_cells_(source_, find_content), spellings_(of, source, std::move(find_content)),
-      order_(of, source), misfits_(of, source), similar_(source_.fields.size()),
-      hidden_members_(source_.hidden_members), versions_(make_version_watch(of, source_)) {
+      looks_ahead_(find_content != nullptr), refuses_repeats_(!source_.is_table && !of.only_lists),
+      refuses_unknown_names_(of.tree != nullptr), empty_cells_(source_, find_content),
+      spellings_(of, source, std::move(find_content)), order_(of, source), misfits_(of, source),
+      similar_(source_.fields.size()), hidden_members_(source_.hidden_members),
+      versions_(make_version_watch(of, source_)) {
   for (const auto& name : hidden_members_)
     in_value_.add({path_step{name}}, std::nullopt);
   for (size_t slot = 0; slot < source_.fields.size(); ++slot) {
@@ -140,7 +141,7 @@ row_reader::row_reader(const plan& of, size_t source, part_decoder decode, conte
   }
 }
 
-void row_reader::read_unchanged(const client::received& record, source_row& out) {
+void row_reader::read_columns(const client::received& record, source_row& out, bool wants_all_parts) {
   out.origin = {record.partition, record.offset};
   out.columns.assign(source_.fields.size(), value{});
   record_parts parts{record.key, record.value};
@@ -154,7 +155,7 @@ void row_reader::read_unchanged(const client::received& record, source_row& out)
   if (in_key_.has_similar_name() && parts.key) note_similar_names(field::origin::key_member, *parts.key);
   for (const auto slot : metadata_slots_)
     out.columns[slot] = metadata_of(record, parts, source_.fields[slot]);
-  parts_.find(out.columns, found_);
+  parts_.find(out.columns, found_, wants_all_parts);
   for (const auto slot : json_slots_)
     note_json_text(slot, out.columns[slot]);
   for (const auto slot : undescribed_slots_)
@@ -164,7 +165,7 @@ void row_reader::read_unchanged(const client::received& record, source_row& out)
 }
 
 bool row_reader::read(const client::received& record, source_row& out) {
-  read_unchanged(record, out);
+  read_columns(record, out, !looks_ahead_);
   empty_cells_.replace(out.columns);
   misfits_.add(record, out.columns);
   if (record.key) order_.remove(*record.key);

@@ -46,7 +46,7 @@ public:
   // False if the row fails the source's filter. Throws data_error. Requires: the record has a value.
   bool read(const client::received& record, source_row& out);
   // Only the columns, as the record and the defaults have them. Throws and requires the same.
-  void read_unchanged(const client::received& record, source_row& out);
+  void read_unchanged(const client::received& record, source_row& out) { read_columns(record, out, true); }
   // After that: see part_values.
   void for_each_further_row(const std::function<void(values&)>& visit) { parts_.for_each_further_row(visit); }
   // The columns of that row, without those of other sources.
@@ -72,6 +72,7 @@ public:
   void check_forms() const { spellings_.check_forms(); }
 
 private:
+  void read_columns(const client::received& record, source_row& out, bool wants_all_parts);
   void note_similar_names(field::origin part, std::string_view text);
   void note_json_text(size_t slot, const value& cell);
   [[nodiscard]] bool is_absence_expected(size_t slot) const;
@@ -97,6 +98,7 @@ private:
   size_t records_ = 0;
   std::string first_value_; // for the names that it has
   bool has_warned_ = false;
+  bool looks_ahead_; // another reader tells what all values of a member are
   bool refuses_repeats_, refuses_unknown_names_;
   empty_cells empty_cells_;
   member_spellings spellings_;
