@@ -393,7 +393,7 @@ TEST_CASE("view: objects match by value") {
   CHECK(followed.results.empty());
 }
 
-TEST_CASE("view: only a statement that stores nothing compares arrays by value") {
+TEST_CASE("view: an INSERT that is no view compares arrays by their text") {
   const auto finds_equal = [](const std::string& statement) {
     const auto planned = plan_select(statement, std::nullopt);
     const values columns{json_tree{"[1]"}, json_tree{"[1.0]"}};

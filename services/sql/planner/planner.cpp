@@ -125,11 +125,11 @@ void plan_records(statement& of, const plan_options& options, plan& out) {
 }
 
 void compile_statement(statement& of, plan_options options, plan& out) {
-  if (!of.target && !of.select.empty() && options.rules == rule_set::current)
-    options.rules = rule_set::fourth;
+  const bool has_tree = needs_tree(of, options), is_select = !of.target && !of.select.empty();
+  if ((has_tree || is_select) && options.rules == rule_set::current) options.rules = rule_set::fourth;
   out.ends = options.now_micros.has_value();
   if (!out.ends) check_continuous(of);
-  if (needs_tree(of, options))
+  if (has_tree)
     plan_tree(of, options, out);
   else
     plan_records(of, options, out);

@@ -15,7 +15,7 @@ enum class rule_set : uint8_t {
   // Described columns have their types and defaults.
   third = 3,
   // Objects and arrays compare by value, described values of related types convert to one, and bytes are no text.
-  // Only a SELECT has these, because it stores nothing.
+  // Only a SELECT and a view have these, because no earlier release has stored their results.
   fourth = 4,
   current = third // of a new query that stores its rules
 };
