@@ -39,8 +39,9 @@ class AgainstPostgres(CapturedWorld):
         with self.subTest("values"):
             self.compare("pairs", ["a = b", "a < b", "a >= b", "a = '[1.00]'", "greatest(a, b) = a", "ns = ms", "ns = '{1,2.0}'",
                                    "coalesce(ns, ARRAY[1.0, 2]) IS DISTINCT FROM ms"])
-            self.compare("mixed", ["coalesce(c, t, v) = 'ab'", "length(coalesce(t, c))", "CASE WHEN id > 5 THEN c ELSE t END", "ARRAY[v, c]",
-                                   "coalesce(day, at)", "least(day, at, tz)", "coalesce(at, day, tz) = tz", "b || b || 'a'"], "Europe/Berlin")
+            self.compare("mixed", ["coalesce(c, t, v) = 'ab'", "length(coalesce(t, c))", "CASE WHEN id > 5 THEN c ELSE t END",
+                                   "ARRAY[v, c]", "coalesce(day, at)", "least(day, at, tz)", "coalesce(at, day, tz) = tz",
+                                   "b || b || 'a'"], "Europe/Berlin")
         with self.subTest("operators"):
             self.compare("docs", ["a::jsonb || b", """a::jsonb || '{"b": 0}'""", """'["x"]'::jsonb || a""", """a::jsonb || '"x"'""",
                                   "a - 'b'", "a - ARRAY['b', 'c']", "a - '{aa,c}'::text[]", "a::jsonb - 0", "a::jsonb - -2", "a::jsonb - 9",
