@@ -11,6 +11,8 @@ target_include_directories(pessoa_connect_state PUBLIC $<BUILD_INTERFACE:${CMAKE
 pessoa_library(pessoa_connect_runtime PLANTED
   SOURCES
     runtime/context.cpp
+    runtime/cut_placement.cpp
+    runtime/cut_steps.cpp
     runtime/cut_writer.cpp
     runtime/description_publisher.cpp
     runtime/key_sweep.cpp
@@ -19,6 +21,7 @@ pessoa_library(pessoa_connect_runtime PLANTED
     runtime/setup.cpp
     runtime/sink_runner.cpp
     runtime/source_runner.cpp
+    runtime/staging.cpp
     runtime/table_topics.cpp
     runtime/task.cpp
     runtime/topic_staging.cpp
@@ -111,6 +114,7 @@ pessoa_library(pessoa_connectors PRECOMPILED pessoa_cli_headers
     connectors/postgres/replication_slot.cpp
     connectors/postgres/row_layout.cpp
     connectors/postgres/row_writer.cpp
+    connectors/postgres/step_transaction.cpp
     connectors/postgres/table_description.cpp
     connectors/postgres/table_reader.cpp
     connectors/postgres/table_shape.cpp

@@ -8,7 +8,7 @@ pessoa_test(connect
 set(environment "PESSOA_BIN=$<TARGET_FILE:pessoa>" "PESSOA_EXAMPLES=${CMAKE_BINARY_DIR}/examples"
   "PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/system:${CMAKE_SOURCE_DIR}/tests/chaos")
 foreach(part capture_safety check copy deletions examples faults file_identity files http lost_output migrations oracle owners positions
-    postgres postgres_sink repeats replaced result_tables rotated_names rotation s3 search select source_columns takeover)
+    postgres postgres_sink repeats replaced result_tables rotated_names rotation s3 search select sink_cuts source_columns takeover)
   add_test(NAME connect.${part} COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/connect_${part}_test.py)
   set_tests_properties(connect.${part} PROPERTIES ENVIRONMENT "${environment}" TIMEOUT 600 COST ${starts_early})
   pessoa_starts(pessoa-connect connect.${part})

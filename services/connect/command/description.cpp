@@ -75,9 +75,10 @@ position_reader committed_positions(const client::cluster& cluster) {
 }
 
 const client::group_member* description::owner_of(const client::topic_partition& at) const {
-  for (const auto& member : group.members)
-    for (const auto& each : member.assignment)
-      if (each == at || (source_tasks == 0 && each.topic == group.group.id)) return &member;
+  // The member with a sink's state topic runs the partitions that are not assigned.
+  for (const auto& wanted : {at, source_tasks == 0 ? client::topic_partition{group.group.id, 0} : at})
+    for (const auto& member : group.members)
+      if (std::ranges::contains(member.assignment, wanted)) return &member;
   return nullptr;
 }
 

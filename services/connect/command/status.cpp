@@ -111,7 +111,9 @@ std::string rows_as_text(const std::vector<task_row>& rows) {
                owner != nullptr ? owner->id : "-", owner != nullptr ? owner->host : "-"});
     for (const auto& [name, value] : status.gauges)
       if (name != "lag_bytes") details += printable(joined(task, ": ", name, ' ', value)) + '\n';
-    if (!status.error.empty())
+    if (status.state == "waiting")
+      details += printable(joined(task, ": ", status.error)) + '\n';
+    else if (!status.error.empty())
       details += printable(joined(task, ": last error, ", age_of(status.error_ms), " ago: ", status.error,
                                   status.remedy.empty() ? "" : "; ", status.remedy))
                  + '\n';

@@ -12,6 +12,7 @@
 #include "services/connect/runtime/replaced_input.hpp"
 #include "services/connect/runtime/restored_topics.hpp"
 #include "services/connect/runtime/resuming_sink.hpp"
+#include "services/connect/runtime/stepping_sink.hpp"
 
 #include <algorithm>
 
@@ -23,6 +24,10 @@ namespace {
 constexpr size_t compared_records_min = 100;
 constexpr std::chrono::seconds commit_time_allowed{10};
 constexpr std::chrono::minutes offset_renewal_interval{10};
+// Records beyond a cut that wait longer leave the budget for fetching to the other partitions.
+constexpr std::chrono::milliseconds holding_time_max{100};
+constexpr std::chrono::seconds placement_time_max{1};
+constexpr size_t dead_letters_remembered = 100'000;
 
 // A call of the sink that also takes its events, whatever the outcome.
 template <class Call>
@@ -129,11 +134,16 @@ struct sink_runner::session {
   session& operator=(const session&) = delete;
   ~session() {
     clear();
-    if (staging) staging->leave(partition->index);
+    if (staging) staging->leave({partition->topic.name, partition->index});
   }
 
   [[nodiscard]] client::reader_position position() const {
     return {partition->topic.id, from, epoch, deletions};
+  }
+
+  [[nodiscard]] bool holds_records() const { return first_held < fetched.size(); }
+  [[nodiscard]] int64_t fetched_position() const {
+    return std::max(next, holds_records() ? fetched[first_held].offset : fetched_end);
   }
 
   void clear() {
@@ -164,8 +174,14 @@ struct sink_runner::session {
   std::shared_ptr<buffer> gathered = std::make_shared<buffer>();
   size_t bytes = 0, payload_bytes = 0;
   std::optional<instant> since;
-  // -- of a staged sink ---
-  std::shared_ptr<topic_staging> staging;
+  bool has_looked_for_cuts = false;
+  // -- the last slice; records beyond a step's cut are held ---
+  client::records fetched;
+  size_t first_held = 0;
+  int64_t fetched_end = 0;
+  instant moved_at{}; // when it was fetched, or some of its records were gathered
+  // -- of a staged sink, or of steps ---
+  std::shared_ptr<connect::staging> staging;
   uint64_t generation = 0;
   int64_t group_offset = -1; // as last committed
   instant renew_offset_at{}; // offsets of a topic that the group does not subscribe to expire
@@ -177,11 +193,24 @@ std::string sink_runner::describe(int64_t offset) const {
 }
 
 routine<void> sink_runner::serve() {
+  for (;;) {
+    PESSOA_AWAIT(auto outcome, serve_session());
+    if (outcome || !is_new_start(outcome.error())) {
+      if (!outcome && steps_) steps_->note_failure(name());
+      co_return outcome;
+    }
+    is_open_ = false;
+    PESSOA_AWAIT_CHECK(context_.cluster.yield(duration::zero()));
+  }
+}
+
+routine<void> sink_runner::serve_session() {
   session at{share_, this};
   PESSOA_AWAIT_CHECK(open(at));
   is_open_ = true;
   PESSOA_AWAIT(auto outcome, copy_records(at));
-  if (!staging_) co_return outcome;
+  if (steps_ && outcome) PESSOA_AWAIT_CHECK(leave_steps(at));
+  if (!topic_staging_) co_return outcome;
   // Also after a failure: the records before a bad one are stored.
   PESSOA_AWAIT(auto stored, commit_staged(at));
   co_return outcome ? stored : outcome;
@@ -204,11 +233,15 @@ routine<void> sink_runner::copy_records(session& at) {
       PESSOA_AWAIT_CHECK(commit(at, at.from));
     const bool flushes = is_due(at);
     if (flushes) PESSOA_AWAIT_CHECK(flush(at));
-    if (staging_ && !closing()) PESSOA_AWAIT_CHECK(follow_staging(at));
-    if (at.at_end && at.from == at.next && (!staging_ || staging_->has_committed())) attempts_.succeeded();
+    if (topic_staging_ && !closing()) PESSOA_AWAIT_CHECK(follow_staging(at));
+    if (steps_ && !closing()) PESSOA_AWAIT_CHECK(follow_steps(at));
+    if (steps_ ? steps_->is_sound()
+               : at.at_end && at.from == at.next && (!staging_ || staging_->has_committed()))
+      attempts_.succeeded();
     // A sink that was moved to the end is not done before a fetch has told what it has missed.
     const bool is_checked = at.at_end || at.deletions.read_end(at.next) >= at.next;
     if (!attempts_.failing() && is_checked) attempts_.status.state = "running";
+    if (steps_) show_wait();
     attempts_.status.gauges["lag"] =
         std::max<int64_t>(0, at.reader->end() - (staging_ ? at.group_offset : at.from));
     if (closing() && at.from == at.next) co_return result<void>{};
@@ -226,34 +259,89 @@ routine<void> sink_runner::follow_staging(session& at) {
   const bool has_arrived =
       end != share_->ends.end() ? at.from >= end->second : at.at_end && at.from == at.next;
   if (end != share_->ends.end() && std::exchange(at.last_end, end->second) != end->second)
-    staging_->catch_up_again();
-  staging_->note_progress(at_.partition, std::max<int64_t>(0, at.reader->end() - at.from), has_arrived);
-  if (staging_->is_commit_due()) PESSOA_AWAIT_CHECK(staging_->commit(at.generation));
-  const auto durable = staging_->durable_offset(at_.partition);
+    topic_staging_->catch_up_again();
+  topic_staging_->note_progress(at_.partition, std::max<int64_t>(0, at.reader->end() - at.from), has_arrived);
+  if (topic_staging_->is_commit_due()) PESSOA_AWAIT_CHECK(topic_staging_->commit(at.generation));
+  const auto durable = staging_->durable_offset(at_);
   if (durable >= at.awaited_end) {
     at.awaited_end = at.reader->end();
     behind_at_.reset();
   }
   if (durable < at.awaited_end && !behind_at_)
-    behind_at_ = cluster.now() + 2 * staging_->interval() + commit_time_allowed;
-  if (durable != at.group_offset || cluster.now() >= at.renew_offset_at) {
-    if (durable > at.group_offset && staging_->has_committed()) attempts_.succeeded();
-    PESSOA_AWAIT_CHECK(commit(at, at.from));
-    at.group_offset = durable;
-    at.renew_offset_at = cluster.now() + offset_renewal_interval;
-    cluster.step_within(duration::zero());
-  }
-  if (staging_->until_commit() > duration::zero()) cluster.step_within(staging_->until_commit());
+    behind_at_ = cluster.now() + 2 * topic_staging_->interval() + commit_time_allowed;
+  PESSOA_AWAIT_CHECK(commit_durable(at));
+  if (const auto left = topic_staging_->until_commit(); left > duration::zero()) cluster.step_within(left);
   co_return staging_->check(at.generation);
+}
+
+routine<void> sink_runner::commit_durable(session& at) {
+  auto& cluster = context_.cluster;
+  const auto durable = staging_->durable_offset(at_);
+  if (durable == at.group_offset && cluster.now() < at.renew_offset_at) co_return result<void>{};
+  if (durable > at.group_offset && staging_->has_committed()) attempts_.succeeded();
+  std::erase_if(dead_letters_, [durable](const auto& letter) { return letter.first < durable; });
+  PESSOA_AWAIT_CHECK(commit(at, at.from));
+  at.group_offset = durable;
+  at.renew_offset_at = cluster.now() + offset_renewal_interval;
+  cluster.step_within(duration::zero());
+  co_return result<void>{};
 }
 
 // A commit that is under way may lack this task's last batch, so it can take two.
 routine<void> sink_runner::commit_staged(session& at) {
   PESSOA_CO_CHECK(staging_->check(at.generation));
-  while (staging_->durable_offset(at_.partition) < at.from)
-    PESSOA_AWAIT_CHECK(staging_->commit(at.generation));
+  while (staging_->durable_offset(at_) < at.from)
+    PESSOA_AWAIT_CHECK(topic_staging_->commit(at.generation));
   if (at.from != at.group_offset) PESSOA_AWAIT_CHECK(commit(at, at.from));
   co_return result<void>{};
+}
+
+// -- steps ---
+
+routine<void> sink_runner::follow_steps(session& at) {
+  PESSOA_CO_CHECK(steps_->check(at.generation));
+  at.reader->pause(at.holds_records() && context_.cluster.now() >= at.moved_at + holding_time_max);
+  if (at_ == *steps_->partitions().begin()) PESSOA_AWAIT_CHECK(steps_->advance());
+  PESSOA_AWAIT_CHECK(commit_durable(at));
+  co_return steps_->check(at.generation);
+}
+
+// The end of the session rolls back a step whose commit has not begun.
+routine<void> sink_runner::leave_steps(session& at) {
+  while (steps_->is_committing())
+    PESSOA_AWAIT_CHECK(context_.cluster.yield());
+  if (steps_->check(at.generation)) PESSOA_AWAIT_CHECK(commit_durable(at));
+  co_return result<void>{};
+}
+
+void sink_runner::show_wait() {
+  auto& status = attempts_.status;
+  if (attempts_.failing()) {
+    shows_wait_ = false;
+  } else if (const auto reason = steps_->describe_wait(); !reason.empty()) {
+    if (status.error != reason) status.error_ms = context_.cluster.core()->wall().value();
+    status.state = "waiting";
+    status.error = reason;
+    status.remedy.clear();
+    shows_wait_ = true;
+  } else if (std::exchange(shows_wait_, false)) {
+    status.state = "running";
+    status.error.clear();
+  }
+}
+
+// The worker looks for cuts only now and then. A table has them from its first records on, or from its owner's next start.
+routine<void> sink_runner::check_no_cuts(session& at) {
+  if (at.gathered->entries.empty()
+      || (std::exchange(at.has_looked_for_cuts, true) && at.partition->topic.owner.empty()))
+    co_return result<void>{};
+  auto& cluster = context_.cluster;
+  PESSOA_AWAIT_TRY(const auto owners, find_partitions_with_cuts(cluster, std::vector(1, at_.topic)));
+  if (owners.empty()) co_return result<void>{};
+  share_->is_placement_outdated = true;
+  for (const auto until = cluster.now() + placement_time_max; !closing() && cluster.now() < until;)
+    PESSOA_AWAIT_CHECK(cluster.yield());
+  co_return starts_again("topic " + at_.topic + " has cuts");
 }
 
 // -- opening ---
@@ -265,9 +353,9 @@ routine<void> sink_runner::open(session& at) {
   PESSOA_AWAIT_TRY(const auto group_offset, find_group_offset(at));
   at.partition = std::make_shared<sink_partition>(
       sink_partition{as_sinks_know(std::move(topic.info)), at_.partition, group_offset});
-  if (staging_) {
-    at.staging = staging_;
-    PESSOA_AWAIT_TRY(at.generation, staging_->join(at.partition->topic, at_.partition));
+  at.staging = staging_;
+  if (topic_staging_) {
+    PESSOA_AWAIT_TRY(at.generation, topic_staging_->join(at.partition->topic, at_.partition));
   }
   bool resumes = false;
   if (dynamic_cast<resuming_sink*>(share_->destination.get()) != nullptr) {
@@ -285,7 +373,7 @@ routine<void> sink_runner::open(session& at) {
   PESSOA_AWAIT_CHECK(judge_replaced_input(context_, share_, at.partition));
   if (context_.of().selection) PESSOA_AWAIT_CHECK(open_selection(at));
   at.from = at.next = stored.value_or(group_offset);
-  const bool starts_over = staging_ && !stored; // the destination is new, whatever the group has read
+  const bool starts_over = topic_staging_ && !stored; // the destination is new, whatever the group has read
   if (starts_over) {
     PESSOA_AWAIT_TRY(const auto log_start, find_log_start());
     at.from = at.next = log_start;
@@ -293,10 +381,11 @@ routine<void> sink_runner::open(session& at) {
     at.deletions = client::deletion_watch::resume(std::nullopt);
   }
   PESSOA_AWAIT_CHECK(check_position(at, stored.has_value()));
+  if (steps_) at.generation = steps_->join(at.partition->topic, at_, at.from);
   if (staging_) {
     PESSOA_CO_CHECK(staging_->check(at.generation));
-    staging_->note_opened(at_.partition, at.from);
-    at.group_offset = staging_->durable_offset(at_.partition);
+    staging_->note_opened(at_, at.from);
+    at.group_offset = staging_->durable_offset(at_);
     at.renew_offset_at = context_.cluster.now() + offset_renewal_interval;
   }
   if (starts_over) {
@@ -534,7 +623,7 @@ routine<bool> sink_runner::has_passed_records(const client::topic_info& topic) {
 // A staged sink's offset goes only as far as its commits.
 pending<bool> sink_runner::commit(const session& at, int64_t offset) {
   if (at.group_offset >= 0)
-    offset = staging_->check(at.generation) ? staging_->durable_offset(at_.partition) : at.group_offset;
+    offset = staging_->check(at.generation) ? staging_->durable_offset(at_) : at.group_offset;
   client::group_position position{at_, at.topic, offset, false, at.epoch, at.deletions.to_metadata()};
   if (auto mark = at.checked_keys; mark && offset > 0) {
     mark->end = std::min(mark->end, offset);
@@ -549,32 +638,59 @@ pending<bool> sink_runner::commit(const session& at, int64_t offset) {
 
 // True if it has got further.
 result<bool> sink_runner::gather(session& at) {
+  if (steps_) PESSOA_CHECK(steps_->check(at.generation));
   const auto before = at.next;
+  const auto end = steps_ ? steps_->end_of(at_) : INT64_MAX;
   while (!at.missed && !closing() && !memory_is_full() && at.payload_bytes < share_->limits.bytes) {
-    auto slice = at.reader->read();
-    // The next opening tells whether any of the lost records were written.
-    if (!slice && at.reader->truncated_at()) return unavailable(slice.error().message);
-    if (!slice && slice.error().code == ec::offset_out_of_range)
-      return expired_input(context_.of().name, at_, at.next, ": " + slice.error().message);
-    if (!slice) return slice.error();
-    at.missed = std::move(slice->missed);
-    at.at_end = slice->at_end_as_of.has_value();
-    at.next = std::max(at.next, slice->position.value_or(0));
-    if (slice->records.empty()) break;
-    size_t payload = 0;
-    for (const auto& record : at.gathered->slices.emplace_back(std::move(slice->records))) {
-      at.gathered->entries.push_back({&record});
-      payload += record.key.value_or("").size() + record.value.value_or("").size() + 1;
-      for (const auto& header : record.headers)
-        payload += sizeof header + header.key.size() + header.value.value_or("").size();
-    }
-    const auto bytes = payload + at.gathered->slices.back().size() * 2 * sizeof(client::received);
-    at.payload_bytes += payload;
-    share_->buffered_bytes += bytes;
-    share_->gathering[this] = at.bytes += bytes;
+    if (!at.holds_records()) PESSOA_CHECK(fetch(at));
+    const auto count_before = at.gathered->entries.size();
+    if (end) take_fetched(at, *end);
+    if (at.gathered->entries.size() == count_before) break;
   }
+  if (steps_) steps_->note_reading(at_, {at.fetched_position(), at.holds_records(), at.at_end});
   if (at.next > at.from && !at.since) at.since = context_.cluster.now();
   return at.next > before;
+}
+
+result<void> sink_runner::fetch(session& at) {
+  auto slice = at.reader->read();
+  // The next opening tells whether any of the lost records were written.
+  if (!slice && at.reader->truncated_at()) return unavailable(slice.error().message);
+  if (!slice && slice.error().code == ec::offset_out_of_range)
+    return expired_input(context_.of().name, at_, at.next, ": " + slice.error().message);
+  if (!slice) return slice.error();
+  if (steps_ && slice->has_met_compaction) steps_->note_compaction();
+  at.missed = std::move(slice->missed);
+  at.at_end = slice->at_end_as_of.has_value();
+  at.fetched = std::move(slice->records);
+  at.first_held = 0;
+  at.fetched_end = std::max(at.fetched_end, slice->position.value_or(0));
+  at.moved_at = context_.cluster.now();
+  return {};
+}
+
+// Gathers the fetched records below `end`.
+void sink_runner::take_fetched(session& at, int64_t end) {
+  const auto first = at.first_held;
+  while (at.holds_records() && at.fetched[at.first_held].offset < end)
+    ++at.first_held;
+  at.next = at.fetched_position();
+  if (at.first_held == first) return;
+  at.moved_at = context_.cluster.now();
+  const auto& slice =
+      at.gathered->slices.emplace_back(at.holds_records() ? at.fetched : std::exchange(at.fetched, {}));
+  size_t payload = 0;
+  for (auto i = first; i < at.first_held; ++i) {
+    const auto& record = slice[i];
+    at.gathered->entries.push_back({&record});
+    payload += payload_of(record) + 1;
+    for (const auto& header : record.headers)
+      payload += sizeof header + header.key.size() + header.value.value_or("").size();
+  }
+  const auto bytes = payload + slice.size() * 2 * sizeof(client::received);
+  at.payload_bytes += payload;
+  share_->buffered_bytes += bytes;
+  share_->gathering[this] = at.bytes += bytes;
 }
 
 // The mark is committed before the first write that depends on it.
@@ -604,6 +720,7 @@ bool sink_runner::is_due(const session& at) const {
 
 routine<void> sink_runner::flush(session& at) {
   share_->gathering.erase(this);
+  if (!steps_ && share_->is_stepping()) PESSOA_AWAIT_CHECK(check_no_cuts(at));
   if (is_unpromoted(at.partition->topic) && at.next > at.mirrored_end)
     PESSOA_AWAIT_CHECK(notice_promotion(at));
   if (const auto epoch = at.reader->epoch(at.next); epoch > at.epoch) {
@@ -704,16 +821,20 @@ routine<size_t> sink_runner::write_part(session& at, size_t first, size_t& count
   const auto next = std::min(limit, last < entries.size() ? entries[last].record->offset : at.next);
   if (staging_) PESSOA_CO_CHECK(staging_->check(at.generation));
   const auto events = std::make_shared<sink_events>();
-  auto write =
-      with_events(share_->destination, events,
-                  [partition = at.partition, all = at.gathered, offered, from = at.from, next](sink& to) {
-                    return to.write({*partition, from, next, all->records_at(offered)});
-                  });
+  auto write = with_events(share_->destination, events,
+                           [partition = at.partition, all = at.gathered, offered, from = at.from, next,
+                            owner = steps_ ? steps_->owner() : ""](sink& to) {
+                             const sink_batch batch{*partition, from, next, all->records_at(offered)};
+                             return owner.empty()
+                                        ? to.write(batch)
+                                        : dynamic_cast<stepping_sink&>(to).write_in_step(owner, batch);
+                           });
   PESSOA_AWAIT(auto written, context_.call<rejections>(write));
   const auto dropped = take_filtered(*events, offered.size());
   context_.report(*events);
-  if (staging_ && !written) staging_->fail(at.generation, written.error());
-  if (staging_) PESSOA_CO_CHECK(staging_->check(at.generation));
+  if (topic_staging_ && !written) topic_staging_->fail(at.generation, written.error());
+  // In a step, each task reports its own failure.
+  if (topic_staging_ || (steps_ && written)) PESSOA_CO_CHECK(staging_->check(at.generation));
   PESSOA_CO_TRY(const auto refused, std::move(written));
   for (const auto& [index, reason] : refused) {
     if (index.value_or(0) >= offered.size())
@@ -735,7 +856,7 @@ routine<size_t> sink_runner::write_part(session& at, size_t first, size_t& count
     counts.last_bad = describe(entries[i].record->offset) + ": " + gathered.reasons.at(i);
   }
   if (staging_) {
-    staging_->note_staged(at_.partition, at.from, counts);
+    staging_->note_staged(at_, at.from, counts);
     co_return last;
   }
   context_.count(counts);
@@ -748,11 +869,14 @@ routine<size_t> sink_runner::write_part(session& at, size_t first, size_t& count
 routine<void> sink_runner::set_aside(session& at, size_t first, size_t last) {
   auto& gathered = *at.gathered;
   std::vector<client::record> letters;
+  std::vector<std::pair<int64_t, int64_t>> origins;
   for (auto bad = gathered.reasons.lower_bound(first); bad != gathered.reasons.end() && bad->first < last;
        ++bad) {
     auto& entry = gathered.entries[bad->first];
     if (std::exchange(entry.is, buffer::fate::set_aside) == buffer::fate::bad
         && context_.of().on_bad_record == bad_record_policy::dead_letter) {
+      if (dead_letters_.contains(origins.emplace_back(entry.record->offset, entry.record->timestamp_ms)))
+        continue;
       auto letter = entry.record->to_record();
       // A stream application's dead letters name their origin with these headers, so one reader serves both.
       letter.headers.push_back({"pessoa.topic", at_.topic});
@@ -762,6 +886,7 @@ routine<void> sink_runner::set_aside(session& at, size_t first, size_t last) {
     }
   }
   PESSOA_AWAIT_CHECK(context_.writer.write(dead_letter_topic_of(context_.of().name), std::move(letters)));
+  if (steps_ && dead_letters_.size() < dead_letters_remembered) dead_letters_.insert_range(origins);
   co_return result<void>{};
 }
 

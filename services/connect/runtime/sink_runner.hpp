@@ -1,42 +1,38 @@
 // A sink's task: one partition, one batch in flight. The group's offset is committed after the write, or for a
-// staged sink after its commit.
+// staged or stepping sink after its commit.
 #pragma once
 
-#include "client/worker/key_survey.hpp"
-#include "services/connect/runtime/task.hpp"
+#include "services/connect/runtime/cut_steps.hpp"
 #include "services/connect/runtime/topic_staging.hpp"
 
 namespace pessoa::connect {
 
-// The state that the partitions of a sink share.
-struct sink_share {
-  std::shared_ptr<sink> destination; // for the connector's thread
-  batch_limits limits;
-  std::map<const task*, size_t> gathering;         // bytes that wait for their batch to fill
-  size_t buffered_bytes = 0;                       // those, and the batches in flight
-  std::map<client::topic_partition, int64_t> ends; // with -e: where to stop
-  positions marks;                                 // as the state topic has them
-  bool is_judging_input = false;                   // see replaced_input.hpp
-  std::map<topic_id, client::key_survey> surveys;  // of the topics that it keeps as tables
-};
-
 class sink_runner final : public task {
 public:
   sink_runner(context& shared, std::shared_ptr<sink_share> share, const client::topic_partition& at,
-              std::shared_ptr<topic_staging> staging = nullptr)
-      : task(shared, to_string(at)), share_(std::move(share)), staging_(std::move(staging)), at_(at) {}
+              std::shared_ptr<connect::staging> together = nullptr)
+      : task(shared, to_string(at)), share_(std::move(share)), staging_(std::move(together)),
+        topic_staging_(std::dynamic_pointer_cast<topic_staging>(staging_)),
+        steps_(std::dynamic_pointer_cast<cut_steps>(staging_)), at_(at) {}
 
-  [[nodiscard]] const std::shared_ptr<topic_staging>& staging() const { return staging_; }
+  [[nodiscard]] const std::shared_ptr<topic_staging>& staging() const { return topic_staging_; }
+  [[nodiscard]] const std::shared_ptr<cut_steps>& steps() const { return steps_; }
 
 private:
   struct session;
   struct buffer;
 
   routine<void> serve() override;
+  routine<void> serve_session();
   routine<void> open(session& at);
   routine<void> copy_records(session& at);
   routine<void> follow_staging(session& at);
   routine<void> commit_staged(session& at);
+  routine<void> commit_durable(session& at);
+  routine<void> follow_steps(session& at);
+  routine<void> leave_steps(session& at);
+  void show_wait();
+  routine<void> check_no_cuts(session& at);
   routine<int64_t> find_log_start();
   routine<void> open_selection(session& at);
   routine<int64_t> find_group_offset(session& at);
@@ -50,6 +46,8 @@ private:
   routine<std::optional<size_t>> compare_batch(session& at, int64_t from, int64_t next, int64_t log_start);
   routine<bool> has_passed_records(const client::topic_info& topic);
   result<bool> gather(session& at);
+  result<void> fetch(session& at);
+  void take_fetched(session& at, int64_t end);
   routine<void> check_deletions(session& at);
   [[nodiscard]] bool is_due(const session& at) const;
   routine<void> flush(session& at);
@@ -64,8 +62,13 @@ private:
   [[nodiscard]] std::string describe(int64_t offset) const;
 
   std::shared_ptr<sink_share> share_;
-  std::shared_ptr<topic_staging> staging_; // null unless the sink is staged
+  std::shared_ptr<connect::staging> staging_; // null, or one of the next two
+  std::shared_ptr<topic_staging> topic_staging_;
+  std::shared_ptr<cut_steps> steps_;
   client::topic_partition at_;
+  bool shows_wait_ = false; // the status has that in place of an error
+  // The offsets and times of the dead letters since the last commit, so that a step that starts again does not repeat them.
+  std::set<std::pair<int64_t, int64_t>> dead_letters_;
 };
 
 } // namespace pessoa::connect

@@ -14,7 +14,7 @@ constexpr std::chrono::seconds progress_interval{5};
 } // namespace
 
 topic_staging::topic_staging(context& shared, std::shared_ptr<sink> destination, std::string topic)
-    : context_(shared), destination_(std::move(destination)), topic_(std::move(topic)),
+    : staging(shared), destination_(std::move(destination)), topic_(std::move(topic)),
       interval_(dynamic_cast<staged_sink&>(*destination_).commit_interval()) {}
 
 topic_staging::~topic_staging() {
@@ -61,17 +61,13 @@ routine<void> topic_staging::run_opening(client::topic_info topic) {
 
 // A batch whose write is under way may be committed too. Its offset follows with the next commit.
 routine<void> topic_staging::run_commit() {
-  const auto included = progress_;
-  const auto counts = std::exchange(uncommitted_, {});
+  const auto content = begin_commit();
   const bool is_complete = have_all_arrived();
   was_idle_ = !has_staged();
   const auto store = [topic = topic_](staged_sink& to) { return to.commit(topic); };
   PESSOA_AWAIT_CHECK(call_sink(store));
-  for (const auto& [partition, then] : included)
-    progress_.at(partition).durable = then.staged;
-  context_.count(counts);
+  end_commit(content);
   commit_at_ = context_.cluster.now() + interval_;
-  has_committed_ = true;
   if (is_complete && !std::exchange(has_caught_up_, true))
     context_.options.log("topic " + topic_ + " has caught up");
   co_return result<void>{};
@@ -95,49 +91,28 @@ routine<uint64_t> topic_staging::join(client::topic_info topic, int32_t partitio
   co_return generation;
 }
 
-result<void> topic_staging::check(uint64_t generation) const {
-  return generation == generation_ ? result<void>{} : failure_;
-}
-
 void topic_staging::fail(uint64_t generation, const error& why) {
   if (generation != generation_) return;
-  ++generation_;
-  failure_ = why;
+  end_generation(why);
   topic_id_.clear();
-  progress_.clear();
-  uncommitted_ = {};
-  has_committed_ = has_caught_up_ = was_idle_ = false;
-  context_.cluster.step_within(duration::zero());
-}
-
-void topic_staging::note_opened(int32_t partition, int64_t offset) {
-  progress_.try_emplace(partition, partition_progress{offset, offset});
-}
-
-void topic_staging::note_staged(int32_t partition, int64_t next, const record_counts& counts) {
-  progress_.at(partition).staged = next;
-  uncommitted_.written += counts.written;
-  uncommitted_.filtered += counts.filtered;
-  uncommitted_.bad += counts.bad;
-  if (counts.bad > 0) uncommitted_.last_bad = counts.last_bad;
+  arrivals_.clear();
+  has_caught_up_ = was_idle_ = false;
 }
 
 void topic_staging::note_progress(int32_t partition, int64_t remaining, bool has_arrived) {
-  auto& own = progress_.at(partition);
-  own.remaining = remaining;
-  own.has_arrived = has_arrived;
+  arrivals_[partition] = {remaining, has_arrived};
   if (has_caught_up_ || context_.cluster.now() < report_at_) return;
   report_at_ = context_.cluster.now() + progress_interval;
   int64_t all = 0;
-  for (const auto& [index, each] : progress_)
+  for (const auto& [index, each] : arrivals_)
     all += each.remaining;
   if (all > 0)
     context_.options.log(joined("topic ", topic_, " is catching up: at most ", all, " records to go"));
 }
 
 bool topic_staging::have_all_arrived() const {
-  return progress_.size() >= partition_count_
-         && std::ranges::all_of(progress_, [](const auto& entry) { return entry.second.has_arrived; });
+  return arrivals_.size() >= std::max(partition_count_, progress_.size())
+         && std::ranges::all_of(arrivals_, [](const auto& entry) { return entry.second.has_arrived; });
 }
 
 bool topic_staging::has_staged() const {

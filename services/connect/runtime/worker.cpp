@@ -33,6 +33,8 @@ client::client_config config_for_connector(const worker_options& options) {
   return config;
 }
 
+constexpr auto is_closing = [](const auto& entry) { return entry.second->closing(); };
+
 task_status status_of(const task& running) {
   auto status = running.progress().status;
   if (running.is_behind()) status.gauges[behind_gauge] = 1;
@@ -49,6 +51,7 @@ worker::worker(const std::shared_ptr<client::engine>& core, call_queue& calls, c
   if (options.of->is_source()) return;
   sink_->destination = options.of->make_sink();
   sink_->limits = sink_->destination->limits();
+  if (sink_->is_stepping()) placement_.emplace(context_, sink_);
 }
 
 worker::~worker() {
@@ -87,10 +90,11 @@ void worker::fail(const error& why) {
 routine<void> worker::live() {
   PESSOA_AWAIT_CHECK(set_up());
   // A bundle is assigned without offsets, and so without a wait for the former owner's open transaction.
-  cluster_.core()->loop().post([group = group_.shared(), of = context_.options.of] {
-    of->is_source() || of->is_staged ? group->subscribe_bundles({{state_topic_of(of->name)}})
-                                     : group->subscribe(of->topics);
-  });
+  if (!placement_)
+    cluster_.core()->loop().post([group = group_.shared(), of = context_.options.of] {
+      of->is_source() || of->is_staged ? group->subscribe_bundles({{state_topic_of(of->name)}})
+                                       : group->subscribe(of->topics);
+    });
   joined_ = true;
   for (auto watching = watch();;) {
     if (const auto why = group_->failure()) fail(*why);
@@ -102,6 +106,7 @@ routine<void> worker::live() {
     if (stop_by_ && tasks_.empty()) break;
     follow_group();
     if (inputs_ && !stop_by_) inputs_->poll();
+    if (placement_ && !stop_by_) run_placed_tasks();
     if (const auto trouble = cluster_.take_trouble()) context_.options.log("waiting: " + *trouble);
     PESSOA_AWAIT_CHECK(cluster_.yield());
   }
@@ -142,7 +147,6 @@ routine<void> worker::set_up() {
 
 void worker::follow_group() {
   std::ranges::move(group_->take_changes(), std::back_inserter(changes_));
-  const auto is_closing = [](const auto& entry) { return entry.second->closing(); };
   if (std::ranges::any_of(changes_, &client::group_change::lost)) std::erase_if(tasks_, is_closing);
   for (; !changes_.empty() && !stop_by_; changes_.pop_front()) {
     const auto& change = changes_.front();
@@ -151,6 +155,10 @@ void worker::follow_group() {
       inputs_.reset();
       for (const auto& [at, each] : tasks_)
         given_up.push_back(at);
+    }
+    if (placement_) {
+      placement_->give_up(given_up);
+      given_up = find_misplaced_tasks();
     }
     for (const auto& at : given_up) {
       if (change.lost) tasks_.erase(at);
@@ -162,9 +170,10 @@ void worker::follow_group() {
     if (std::ranges::any_of(tasks_, is_closing)) return;
     cluster_.step_within(duration::zero());
     if (!change.given_up.empty()) group_->confirm(change, {});
+    if (placement_) placement_->take_up(change.taken_up);
     for (const auto& position : change.taken_up) {
       const auto& at = position.at;
-      if (tasks_.contains(at)) continue;
+      if (placement_ || tasks_.contains(at)) continue;
       if (context_.of().is_staged)
         inputs_.emplace(follow_inputs());
       else if (!context_.of().is_source())
@@ -173,11 +182,37 @@ void worker::follow_group() {
         tasks_[at] = std::make_unique<source_runner>(context_, at.partition);
     }
     std::erase_if(published_, [](const auto& entry) { return entry.first != setup_task; });
-    if (inputs_) continue;
-    context_.options.log(
-        tasks_.empty() ? "this worker stands by"
-                       : joined("this worker has ", tasks_.size(), tasks_.size() == 1 ? " task" : " tasks"));
+    if (!inputs_) log_task_count(placement_ ? placement_->tasks().size() : tasks_.size());
   }
+}
+
+void worker::log_task_count(size_t count) const {
+  context_.options.log(count == 0 ? "this worker stands by"
+                                  : joined("this worker has ", count, count == 1 ? " task" : " tasks"));
+}
+
+std::vector<client::topic_partition> worker::find_misplaced_tasks() const {
+  std::vector<client::topic_partition> out;
+  for (const auto& [at, each] : tasks_)
+    if (const auto wanted = placement_->tasks().find(at);
+        wanted == placement_->tasks().end()
+        || wanted->second != dynamic_cast<const sink_runner&>(*each).steps())
+      out.push_back(at);
+  return out;
+}
+
+// New tasks wait for the former ones, whose open step may have locks that they need.
+void worker::run_placed_tasks() {
+  placement_->poll();
+  for (const auto& at : find_misplaced_tasks())
+    if (const auto& misplaced = tasks_.at(at); !misplaced->closing()) {
+      misplaced->close();
+      cluster_.step_within(duration::zero());
+    }
+  if (tasks_.size() == placement_->tasks().size() || std::ranges::any_of(tasks_, is_closing)) return;
+  for (const auto& [at, steps] : placement_->tasks())
+    if (!tasks_.contains(at)) tasks_[at] = std::make_unique<sink_runner>(context_, sink_, at, steps);
+  cluster_.step_within(duration::zero());
 }
 
 // The group assigns only the state topic of a staged sink, so its owner looks for topics and partitions itself.
@@ -222,8 +257,7 @@ void worker::run_staged_tasks(const std::set<client::topic_partition>& wanted) {
     if (!staging) staging = std::make_shared<topic_staging>(context_, sink_->destination, at.topic);
     tasks_[at] = std::make_unique<sink_runner>(context_, sink_, at, staging);
   }
-  if (tasks_.size() > count_before)
-    context_.options.log(joined("this worker has ", tasks_.size(), tasks_.size() == 1 ? " task" : " tasks"));
+  if (tasks_.size() > count_before) log_task_count(tasks_.size());
   cluster_.step_within(duration::zero());
 }
 
@@ -307,7 +341,8 @@ routine<bool> worker::all_caught_up() {
     // Before the offsets are read, because a task that opens can set its offset back.
     const auto is_running = [](const auto& entry) {
       const auto& staging = dynamic_cast<const sink_runner&>(*entry.second).staging();
-      return entry.second->progress().status.state == "running" && (!staging || staging->has_caught_up());
+      const auto& state = entry.second->progress().status.state;
+      return (state == "running" || state == "waiting") && (!staging || staging->has_caught_up());
     };
     if (!std::ranges::all_of(tasks_, is_running)) co_return false;
     const auto task_count = tasks_.size();

@@ -5,6 +5,7 @@
 #pragma once
 
 #include "client/rpc/table_passes.hpp"
+#include "services/connect/runtime/cut_placement.hpp"
 #include "services/connect/runtime/sink_runner.hpp"
 
 namespace pessoa::connect {
@@ -38,6 +39,9 @@ private:
   routine<void> set_up();
   void fail(const error& why);
   void follow_group();
+  void log_task_count(size_t count) const;
+  [[nodiscard]] std::vector<client::topic_partition> find_misplaced_tasks() const;
+  void run_placed_tasks();
   void poll_tasks();
   routine<void> follow_inputs();
   routine<std::set<client::topic_partition>> find_input_partitions();
@@ -58,6 +62,7 @@ private:
   std::deque<client::group_change> changes_; // the first waits for the tasks that it closes
   std::map<client::topic_partition, std::unique_ptr<task>> tasks_;
   std::map<std::string, published> published_;
+  std::optional<cut_placement> placement_; // of a stepping sink
   int64_t state_end_at_start_ = -1;
   bool joined_ = false;
   std::optional<instant> stop_by_;

@@ -1,4 +1,5 @@
-// Upserts and deletions. Each transaction first moves the partition's row of pessoa_offsets, which fences a worker that is late.
+// Upserts and deletions. Each batch first moves the partition's row of pessoa_offsets, which fences a worker that is late. A batch is
+// a transaction, or a part of its owner's step, which has a connection of its own.
 #include "client/scan.hpp"
 #include "client/worker/remedy.hpp"
 #include "schema/base/joined.hpp"
@@ -12,11 +13,12 @@
 #include "services/connect/connectors/postgres/described_plan.hpp"
 #include "services/connect/connectors/postgres/offsets_table.hpp"
 #include "services/connect/connectors/postgres/pgoutput.hpp"
-#include "services/connect/connectors/postgres/row_writer.hpp"
+#include "services/connect/connectors/postgres/step_transaction.hpp"
 #include "services/connect/runtime/appending_sink.hpp"
 #include "services/connect/runtime/describable_sink.hpp"
 #include "services/connect/runtime/judging_sink.hpp"
 #include "services/connect/runtime/keyed_sink.hpp"
+#include "services/connect/runtime/stepping_sink.hpp"
 #include "services/connect/runtime/stored_state.hpp"
 #include "services/connect/runtime/topic_naming.hpp"
 #include "services/connect/select/select_setting.hpp"
@@ -75,6 +77,7 @@ class postgres_sink final : public appending_sink,
                             public keyed_sink,
                             public judging_sink,
                             public describable_sink,
+                            public stepping_sink,
                             public topic_naming {
 public:
   explicit postgres_sink(settings& given)
@@ -140,10 +143,20 @@ public:
   result<std::optional<int64_t>> open(const sink_partition& partition) override {
     return or_disconnect(read_offset(partition));
   }
-  result<rejections> write(const sink_batch& batch) override { return or_disconnect(store(batch)); }
+  result<rejections> write(const sink_batch& batch) override { return or_disconnect(store(batch, nullptr)); }
+  result<rejections> write_in_step(const std::string& owner, const sink_batch& batch) override {
+    auto& step = steps_[owner];
+    PESSOA_CHECK(step.check());
+    auto outcome = or_disconnect(store(batch, &step));
+    if (!outcome) step.abandon();
+    return outcome;
+  }
+  result<void> commit_step(const std::string& owner) override {
+    return or_disconnect(steps_[owner].commit());
+  }
+  void drop_step(const std::string& owner) override { steps_[owner].drop(); }
   result<bool> appends(const sink_partition& partition) override {
     auto& to = targets_[partition.topic.name];
-    PESSOA_CHECK(connect());
     PESSOA_CHECK(or_disconnect(prepare(partition, to)));
     return !to.table.has_key();
   }
@@ -435,6 +448,7 @@ private:
   result<void> prepare(const sink_partition& partition, target& to, bool is_opening = false) {
     const auto& topic = partition.topic.name;
     to.is_ready = false;
+    PESSOA_CHECK(connect());
     std::vector<table_change> applied;
     for (int round = 0; round < rounds_max; ++round) {
       const auto plan = survey(topic, to, {partition});
@@ -456,6 +470,8 @@ private:
       // Another worker may have followed a newer description before the catalogue was read.
       PESSOA_TRY(const bool is_current, is_description_current(topic, to));
       if (!is_current) continue;
+      for (auto& [owner, step] : steps_)
+        step.make_way_for(to.table);
       PESSOA_TRY(const auto done, apply_changes(*server_, to.table, plan->changes));
       if (done.empty()) continue;
       applied = plan->changes;
@@ -488,7 +504,6 @@ private:
   }
 
   result<std::optional<int64_t>> read_offset(const sink_partition& partition) {
-    PESSOA_CHECK(connect());
     auto& to = targets_[partition.topic.name];
     to.described_until.erase(partition.index);
     to.surveyed_until.erase(partition.index);
@@ -525,33 +540,34 @@ private:
     to.findings.is_reshaped_by_select = selected_.changes_values || selected_.changes_keys;
   }
 
-  result<rejections> store(const sink_batch& batch) {
-    PESSOA_CHECK(connect());
+  // Without a step, the batch is a transaction.
+  result<rejections> store(const sink_batch& batch, step_transaction* step) {
     auto& to = targets_[batch.of.topic.name];
     PESSOA_CHECK(follow_description(to, batch));
     note_topic(batch.of.topic, to);
-    auto outcome = transact(to, batch, {});
+    auto outcome = transact(to, batch, step, {});
     // A new right, policy or trigger does not change the table's version.
     if (const bool has_failed =
             outcome ? !outcome->records.empty() : outcome.error().code != ec::disconnected;
         has_failed && batch.next > to.surveyed_until[batch.of.index]) {
       to.surveyed_until[batch.of.index] = batch.next;
-      if (!outcome) PESSOA_CHECK(server_->query("ROLLBACK"));
+      if (!outcome && step != nullptr) step->abandon();
+      if (!outcome && step == nullptr) PESSOA_CHECK(server_->query("ROLLBACK"));
       if (to.is_strict && to.layout) to.strays = find_strays(batch, *to.layout);
       const auto prepared = prepare(batch.of, to);
       to.strays = {};
       PESSOA_CHECK(prepared);
-      outcome = transact(to, batch, {});
+      if (outcome || step == nullptr) outcome = transact(to, batch, step, {});
     }
     if (outcome && outcome->is == refusal::cause::rounding && warns_of_rounding_) {
       events_.warnings.push_back(
           to.table.name + " rounds values: " + outcome->records.front().reason
           + "; set allow_rounding to true to accept that, or to false to make such records bad");
       to.has_rounded = true;
-      outcome = transact(to, batch, {});
+      outcome = transact(to, batch, step, {});
     }
     if (outcome && !outcome->records.empty() && to.source)
-      outcome = transact_without_outdated(to, batch, *outcome);
+      outcome = transact_without_outdated(to, batch, step, *outcome);
     PESSOA_CHECK(outcome);
     warn_of_findings(batch.of.topic.name, to);
     return outcome->records.empty() ? rejections{} : answer(to, batch, *outcome);
@@ -575,32 +591,52 @@ private:
                  " keeps the earlier value; unless another program fills that column, send null for it"));
   }
 
-  result<void> begin(target& to, const sink_batch& batch) {
-    for (int round = 0;; ++round) {
+  // Returns the connection that has the batch.
+  result<pg_connection*> begin_batch(const target& to, const sink_batch& batch, step_transaction* step) {
+    if (step == nullptr) {
+      PESSOA_CHECK(connect());
       PESSOA_CHECK(server_->query("BEGIN"));
-      PESSOA_TRY(const bool is_unchanged, batch.records.empty() ? true : to.table.lock(*server_));
-      if (is_unchanged) break;
-      if (round == rounds_max) return unavailable(to.table.name + " keeps changing");
-      PESSOA_CHECK(server_->query("ROLLBACK"));
-      PESSOA_CHECK(prepare(batch.of, to));
+      return server_.get();
     }
-    return offsets_of(to).advance(batch);
+    PESSOA_CHECK(step->check());
+    if (!step->is_connected()) {
+      PESSOA_CHECK(connect());
+      step->use(std::move(server_));
+    }
+    PESSOA_CHECK(step->begin_batch(name_, to.table, batch));
+    return &step->server();
   }
 
-  result<refusal> transact(target& to, const sink_batch& batch, const std::set<size_t>& left_out) {
-    PESSOA_CHECK(begin(to, batch));
-    row_writer writer{*server_, to.table, to, rounding_check_for(to), decoded_, to.findings};
+  result<row_writer> begin(target& to, const sink_batch& batch, step_transaction* step,
+                           rounding_check checks) {
+    for (int round = 0;; ++round) {
+      PESSOA_TRY(auto* const server, begin_batch(to, batch, step));
+      const auto ending = step != nullptr ? step->ending() : batch_ending{};
+      PESSOA_TRY(const bool is_unchanged, batch.records.empty() ? true : to.table.lock(*server));
+      if (is_unchanged) {
+        if (step == nullptr) PESSOA_CHECK(offsets_of(to).advance(batch));
+        return row_writer{*server, to.table, to, checks, decoded_, to.findings, ending};
+      }
+      if (round == rounds_max) return unavailable(to.table.name + " keeps changing");
+      PESSOA_CHECK(server->query(ending.undo));
+      PESSOA_CHECK(prepare(batch.of, to));
+    }
+  }
+
+  result<refusal> transact(target& to, const sink_batch& batch, step_transaction* step,
+                           const std::set<size_t>& left_out) {
+    PESSOA_TRY(auto writer, begin(to, batch, step, rounding_check_for(to)));
     return writer.store(batch.records, left_out);
   }
 
-  result<refusal> transact_without_outdated(target& to, const sink_batch& batch, const refusal& before) {
+  result<refusal> transact_without_outdated(target& to, const sink_batch& batch, step_transaction* step,
+                                            const refusal& before) {
     const auto superseded = superseded_records(batch, *to.source);
     if (superseded.empty() && !has_tombstones(batch)) return before;
-    PESSOA_CHECK(begin(to, batch));
-    row_writer writer{*server_, to.table, to, rounding_check::none, decoded_, to.findings};
+    PESSOA_TRY(auto writer, begin(to, batch, step, rounding_check::none));
     PESSOA_TRY(const auto left_out, writer.find_dispensable(batch.records, superseded));
     if (left_out.empty()) return before;
-    PESSOA_TRY(auto outcome, transact(to, batch, left_out));
+    PESSOA_TRY(auto outcome, transact(to, batch, step, left_out));
     const auto outdated =
         std::ranges::count_if(left_out, [&](size_t index) { return superseded.contains(index); });
     if (!outcome.records.empty() || outdated == 0) return outcome;
@@ -663,7 +699,8 @@ private:
   position_reader read_positions_;
 
   std::unique_ptr<pg_connection> server_;
-  std::map<std::string, target> targets_; // by topic
+  std::map<std::string, step_transaction> steps_; // by owner
+  std::map<std::string, target> targets_;         // by topic
   sink_events events_;
 };
 

@@ -155,11 +155,17 @@ std::string keeps_value(std::string_view type, const std::string& text, const st
 
 } // namespace
 
+bool lies_in_rows(const pg_connection& server) {
+  return cause_of(server.error_state(), server.error_routine()).has_value();
+}
+
 row_writer::row_writer(pg_connection& server, const target_table& table, const record_knowledge& known,
-                       rounding_check checks, record_parts decoded, topic_findings& findings)
+                       rounding_check checks, record_parts decoded, topic_findings& findings,
+                       batch_ending ending)
     : server_(server), table_(table), source_(known.source), layout_(known.layout),
       is_strict_(known.is_strict), is_described_(table.columns.size()), was_given_(table.columns.size()),
-      checks_(checks), decoded_(is_strict_ ? record_parts{true, true} : decoded), findings_(findings) {
+      checks_(checks), decoded_(is_strict_ ? record_parts{true, true} : decoded), findings_(findings),
+      ending_(ending) {
   for (size_t i = 0; i < table.columns.size(); ++i) {
     const auto& column = table.columns[i];
     const auto* described = layout_ ? layout_->find(column.name) : nullptr;
@@ -666,15 +672,15 @@ result<refusal> row_writer::store(const std::vector<client::received>& records,
   for (auto next = statements.begin(); next != statements.end() && refused.empty(); ++next) {
     auto passed_over = execute(*next);
     if (!passed_over) {
-      PESSOA_TRY(auto why, judge(passed_over.error(), &*next, "ROLLBACK AND CHAIN"));
-      PESSOA_CHECK(server_.query("ROLLBACK"));
+      PESSOA_TRY(auto why, judge(passed_over.error(), &*next, ending_.undo_and_stay));
+      PESSOA_CHECK(server_.query(ending_.undo));
       return why;
     }
     refused = std::move(*passed_over);
   }
   // Deferred constraints fail here.
-  if (const auto ended = server_.query(refused.empty() ? "COMMIT" : "ROLLBACK"); !ended)
-    return judge(ended.error(), nullptr, "ROLLBACK");
+  if (const auto ended = server_.query(refused.empty() ? ending_.keep : ending_.undo); !ended)
+    return judge(ended.error(), nullptr, ending_.undo);
   return refusal{std::move(refused), cause_, cause_columns_};
 }
 
@@ -729,9 +735,9 @@ result<std::set<size_t>> row_writer::find_dispensable(const std::vector<client::
   std::vector<size_t> all(records.size());
   std::iota(all.begin(), all.end(), size_t{0});
   std::set<size_t> dispensable;
-  PESSOA_CHECK(server_.query("SET CONSTRAINTS ALL IMMEDIATE"));
+  if (ending_.checks_constraints) PESSOA_CHECK(server_.query("SET CONSTRAINTS ALL IMMEDIATE"));
   PESSOA_CHECK(sift(records, all, superseded, dispensable));
-  PESSOA_CHECK(server_.query("ROLLBACK"));
+  PESSOA_CHECK(server_.query(ending_.undo));
   return dispensable;
 }
 

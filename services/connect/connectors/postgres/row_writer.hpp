@@ -49,18 +49,29 @@ struct record_knowledge {
   bool is_strict = false;
 };
 
+// The statements that end a batch; by default it is a transaction.
+struct batch_ending {
+  const char* keep = "COMMIT";
+  const char* undo = "ROLLBACK";
+  const char* undo_and_stay = "ROLLBACK AND CHAIN"; // `undo` follows
+  bool checks_constraints = true;                   // `keep` checks the deferred ones
+};
+
+// Whether the server's last error is known to be a row's fault.
+[[nodiscard]] bool lies_in_rows(const pg_connection& server);
+
 class row_writer {
 public:
   row_writer(pg_connection& server, const target_table& table, const record_knowledge& known,
-             rounding_check checks, record_parts decoded, topic_findings& findings);
+             rounding_check checks, record_parts decoded, topic_findings& findings, batch_ending ending = {});
 
-  // Within a transaction, which it commits, or rolls back for a refusal. An error is the destination's fault.
+  // Within a batch, which it keeps, or undoes for a refusal. An error is the destination's fault.
   result<refusal> store(const std::vector<client::received>& records, const std::set<size_t>& left_out);
 
   // Writes nothing. Error: blocked, as store() would be for the record's key.
   result<void> check_key(const client::received& record);
 
-  // Within a transaction, which it rolls back. The refused records that a copy can do without: those in `superseded`, and
+  // Within a batch, which it undoes. The refused records that a copy can do without: those in `superseded`, and
   // tombstones whose key no row can have. The search ends at the first other refusal.
   result<std::set<size_t>> find_dispensable(const std::vector<client::received>& records,
                                             const std::set<size_t>& superseded);
@@ -130,6 +141,7 @@ private:
   rounding_check checks_;
   record_parts decoded_;
   topic_findings& findings_;
+  batch_ending ending_;
   refusal::cause cause_ = refusal::cause::record; // of rows that were passed over
   std::string cause_columns_;
 };

@@ -1,0 +1,41 @@
+#include "services/connect/runtime/staging.hpp"
+
+#include <utility>
+
+namespace pessoa::connect {
+
+result<void> staging::check(uint64_t generation) const {
+  return generation == generation_ ? result<void>{} : failure_;
+}
+
+void staging::note_opened(const client::topic_partition& at, int64_t offset) {
+  progress_.try_emplace(at, partition_progress{offset, offset});
+}
+
+void staging::note_staged(const client::topic_partition& at, int64_t next, const record_counts& counts) {
+  progress_.at(at).staged = next;
+  uncommitted_.written += counts.written;
+  uncommitted_.filtered += counts.filtered;
+  uncommitted_.bad += counts.bad;
+  if (counts.bad > 0) uncommitted_.last_bad = counts.last_bad;
+}
+
+void staging::end_generation(const error& why) {
+  ++generation_;
+  failure_ = why;
+  progress_.clear();
+  uncommitted_ = {};
+  has_committed_ = false;
+  context_.cluster.step_within(duration::zero());
+}
+
+staging::commit_content staging::begin_commit() { return {progress_, std::exchange(uncommitted_, {})}; }
+
+void staging::end_commit(const commit_content& stored) {
+  for (const auto& [at, then] : stored.progress)
+    progress_.at(at).durable = then.staged;
+  context_.count(stored.counts);
+  has_committed_ = true;
+}
+
+} // namespace pessoa::connect
