@@ -19,10 +19,13 @@ private:
     uint64_t filtered = 0;
     std::map<std::string, int32_t> key_ids; // by topic: see record_conversion::prepare_output()
     topic_descriptions descriptions;
+    std::optional<error> obstacle;
   };
 
   routine<void> serve() override;
   routine<bool> serve_session();
+  [[nodiscard]] instant commit_time(const session& at) const;
+  void note_obstacle(session& at, std::optional<error> found);
   routine<void> open(session& at);
   routine<positions> read_positions(session& at, int64_t end);
   routine<void> check_unchanged_topic(session& at, std::string name, std::string written_id);
@@ -32,7 +35,7 @@ private:
   pending<read_batch> read(const session& at);
   routine<void> take(session& at, read_batch& read);
   routine<void> follow_cuts(session& at);
-  routine<void> add_to_cuts(session& at, std::string topic);
+  routine<void> add_to_cuts(session& at, std::string topic, bool has_lost_records = false);
   routine<void> begin(session& at);
   routine<void> replace_index(session& at, const index_step& step);
   routine<void> advance_index(session& at);

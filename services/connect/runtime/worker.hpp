@@ -37,6 +37,8 @@ private:
 
   routine<void> live();
   routine<void> set_up();
+  routine<void> catch_up();
+  routine<void> stand_by();
   void fail(const error& why);
   void follow_group();
   void log_task_count(size_t count) const;
@@ -63,7 +65,7 @@ private:
   std::map<client::topic_partition, std::unique_ptr<task>> tasks_;
   std::map<std::string, published> published_;
   std::optional<cut_placement> placement_; // of a stepping sink
-  int64_t state_end_at_start_ = -1;
+  stored_state state_at_start_;
   bool joined_ = false;
   std::optional<instant> stop_by_;
   std::optional<error> failure_;
