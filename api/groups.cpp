@@ -1,5 +1,6 @@
 #include "api/groups.hpp"
 
+#include "schema/cut_offsets.hpp"
 #include "schema/error_reasons.hpp"
 #include "schema/internal_topics.hpp"
 #include "schema/records/consumer_assignment.hpp"
@@ -148,6 +149,12 @@ kj::Promise<result<void>> seek_group(front& node, const std::string& group,
   if (group.empty())
     return result<void>{ec::invalid_argument, "the name of the consumer group is empty: give one"};
   if (auto known = resolve_offsets(offsets, *node.routes()); !known) return known;
+  for (const auto routes = node.routes(); const auto& each : offsets)
+    if (const auto* topic = routes->find(each.partition.topic);
+        topic != nullptr && cut_group_of(topic->config.ownership.owner) == group)
+      return result<void>{ec::invalid_argument,
+                          "group " + pessoa::quoted(group) + " writes topic " + pessoa::quoted(topic->name)
+                              + ", and has no position in it: name a group that reads it"};
   protocol::commit_offsets request;
   request.group = group;
   request.offsets = std::move(offsets);

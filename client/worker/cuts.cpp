@@ -44,6 +44,8 @@ kj::Promise<result<table_cuts>> add_cuts(engine& core, std::vector<topic_info> t
                                           "topic " + stored.at.topic + " was deleted and created again"};
               if (const auto note = cut_note::decode(stored.metadata))
                 add_partition(found[stored.at.topic], stored, *note);
+              else if (stored.offset >= 0)
+                found[stored.at.topic].exists = false; // somebody else has overwritten it
             }
             return add_cuts(core, std::move(topics), std::move(found));
           });

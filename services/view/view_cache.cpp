@@ -4,6 +4,7 @@
 #include "client/worker/remedy.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/shell_word.hpp"
+#include "schema/base/text.hpp"
 #include "schema/topic_config.hpp"
 #include "services/query/name_check.hpp"
 #include "services/query/part_decoder.hpp"
@@ -33,10 +34,6 @@ std::vector<client::topic_info> list_inputs(const query::planned_query& query,
   return out;
 }
 
-bool passes(const client::error& why) { return !is_outdated(why) && !client::is_permanent(why); }
-
-} // namespace
-
 result<void> check_keeps_rows(const client::topic_info& input) {
   if (!client::has_retention(input)) return {};
   return client::with_remedy(
@@ -45,6 +42,37 @@ result<void> check_keeps_rows(const client::topic_info& input) {
       command_for("topic alter", input.name,
                   is_compacted(input) ? "-c cleanup.policy=compact"
                                       : "-c retention.ms=-1 -c retention.bytes=-1"));
+}
+
+// Replaced versions of its rows may still have a column that was renamed or dropped. An owner's rows have no others than those
+// that it describes; elsewhere a test for NULL shows that an absent one is meant.
+result<void> check_columns(const sql::source_plan& source, const client::topic_info& topic) {
+  if (!source.is_table || !source.description || source.description->is_open) return {};
+  for (const auto& each : source.fields) {
+    if (each.from != sql::field::origin::member || each.is_star() || each.is_guess || each.use.union_column)
+      continue;
+    const auto& name = each.path.front().name;
+    const bool may_be_absent = topic.owner.empty() && (each.is_tested_for_null || each.has_alternative);
+    if (may_be_absent || source.description->find(name) != nullptr) continue;
+    return client::with_remedy(
+        ec::invalid_config,
+        joined("the description of topic ", topic.name, " has no column ", pessoa::quoted(name)),
+        "if it was renamed or dropped, start the view with a statement that follows; "
+            + cited(command_for("topic columns", topic.name)) + " shows the columns");
+  }
+  return {};
+}
+
+bool passes(const client::error& why) { return !is_outdated(why) && !client::is_permanent(why); }
+
+} // namespace
+
+result<void> check_inputs(const query::planned_query& query) {
+  for (size_t source = 0; source < query.topics.size(); ++source) {
+    PESSOA_CHECK(check_keeps_rows(query.topics[source]));
+    PESSOA_CHECK(check_columns(query.plan->sources[source], query.topics[source]));
+  }
+  return {};
 }
 
 std::optional<int64_t> find_erasure_bound_ms(const query::planned_query& query) {

@@ -20,8 +20,8 @@ struct view_setup {
   std::function<void(const std::string&)> say, warn;
 };
 
-// Error: invalid_config, with the command that cures it, for an input that loses rows without a tombstone.
-result<void> check_keeps_rows(const client::topic_info& input);
+// Error: invalid_config, for an input that loses rows without a tombstone, or a table whose description lacks a column that is read.
+result<void> check_inputs(const query::planned_query& query);
 
 // The shortest time within which one of the inputs erases a deleted value; none if that is the default.
 std::optional<int64_t> find_erasure_bound_ms(const query::planned_query& query);

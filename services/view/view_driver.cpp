@@ -59,8 +59,7 @@ void view_driver::drop_cache() {
 result<bool> view_driver::work_on_step() {
   if (!cache_) {
     PESSOA_TRY(auto planned, setup_.plan());
-    for (const auto& each : planned.topics)
-      PESSOA_CHECK(check_keeps_rows(each));
+    PESSOA_CHECK(check_inputs(planned));
     cache_ = std::make_unique<view_cache>(cluster_, setup_, std::move(planned));
     needs_whole_step_ = true;
   }

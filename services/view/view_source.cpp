@@ -141,7 +141,8 @@ connect::definition define_view(const stored_view& view, const std::shared_ptr<v
   connect::definition out{
       .name = view.name,
       .type = std::string{connect::view_type},
-      .digest = {{"statement", crc32c(as_bytes(view.statement))}},
+      .digest = {{"statement", crc32c(as_bytes(view.statement))},
+                 {"on_bad_record", static_cast<uint32_t>(view.on_bad_row)}},
       .make_source = [view, driver] { return std::make_unique<view_source>(view, driver); },
       .on_bad_record = view.on_bad_row,
       .replicas = view.output.replicas};
@@ -149,6 +150,7 @@ connect::definition define_view(const stored_view& view, const std::shared_ptr<v
     if (auto* cache = driver->cache()) cache->drop_changes();
     const auto stepped = driver->advance();
     if (!stepped) return is_outdated(stepped.error()) ? result<bool>{false} : as_task_error(stepped.error());
+    if (*stepped && driver->cache()->is_held()) return describe_hold(*driver->cache());
     return *stepped;
   };
   return out;

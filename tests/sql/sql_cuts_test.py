@@ -105,6 +105,14 @@ class Cuts(CapturedWorld):
         self.ok("topic", "compact", "accounts")
         self.assertEqual(source.stop(), 0)
 
+    def test_the_cut_at_a_start_is_no_recovery_of_a_blocked_source(self):
+        source = self.worker(self.file)
+        self.until(lambda: self.written("vault"), "the first snapshot")
+        self.sql("TRUNCATE accounts")
+        self.await_state("db", "blocked")
+        time.sleep(3)
+        self.assertNotIn("has recovered", source.log())
+
     def test_before_the_first_snapshot_has_ended_a_select_waits_and_fails(self):
         self.sql("ALTER TABLE vault ADD note text DEFAULT repeat('x', 5000); ALTER TABLE vault REPLICA IDENTITY FULL")
         self.ok("topic", "create", "vault", "-c", "cleanup.policy=compact", "-c", "max.message.bytes=1024")

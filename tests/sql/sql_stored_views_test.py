@@ -97,6 +97,32 @@ class Replacements(ViewWorld):
         self.await_results("totals", {"a": {"n": 2}})
         self.assertEqual(view.stop(), 0)
 
+    def test_a_statement_without_results_replaces_no_running_one(self):
+        self.sales(a=1, b=2)
+        first = self.insert(SUMS)
+        self.await_results("totals", {"a": {"n": 1}, "b": {"n": 2}})
+        shares = TOTALS.format("6 / (sum(n::bigint) - 1)", "")
+        held = self.insert(shares)
+        self.await_log(held, "the results wait until this row is corrected")
+        self.put("sales", [("b", {"shop": "b", "n": 4})])
+        self.await_results("totals", {"a": {"n": 1}, "b": {"n": 4}})
+        self.end([first])
+        self.await_state("sql-totals", "blocked")
+        self.insert(shares, "--on-bad-record", "skip")
+        self.assertEqual(held.process.wait(PATIENCE), 0)
+        self.await_results("totals", {"b": {"n": 2}})
+
+    def test_a_view_over_a_view_keeps_its_results_when_a_column_goes(self):
+        self.sales(a=1, b=2)
+        self.insert(SUMS)
+        self.await_results("totals", {"a": {"n": 1}, "b": {"n": 2}})
+        self.insert("INSERT INTO large SELECT DISTINCT count(*) AS shops FROM totals WHERE n > 1")
+        self.until(lambda: self.written("large"), "a result")
+        self.insert(SUMS.replace("n FROM s ", "n AS amount FROM s "))
+        self.await_state("sql-large", "blocked")
+        self.assertIn("has no column 'n'", self.tasks("sql-large")[0]["lastError"]["message"])
+        self.assertEqual([value for _, value in self.written("large")], [{"shops": 1}])
+
     def test_a_view_stays_one_under_a_plain_statement(self):
         self.sales(a=1, b=2)
         self.replace("totals", SUMS.removeprefix("INSERT INTO totals"), "SELECT n FROM sales WHERE n > 1",
@@ -138,6 +164,18 @@ class Recovery(ViewWorld):
         self.await_results("totals", {"a": {"n": 1}})
         self.ok("topic", "delete", "totals", "--yes")
         self.await_results("totals", {"a": {"n": 1}})
+
+    def test_its_cut_cannot_be_moved_and_it_ends_without_its_state_topic(self):
+        self.sales(a=1)
+        view = self.insert(SUMS)
+        self.await_results("totals", {"a": {"n": 1}})
+        self.ok("topic", "delete", "connect.sql-totals", "--yes")
+        self.assertEqual(view.process.wait(PATIENCE), 1)
+        self.assertIn("start the worker again", view.log())
+        self.assertIn(b"has no position in it", self.run_command("group", "seek", "connect.sql-totals", "--topic", "totals", "--to", "end").err)
+        self.insert(SUMS)
+        self.put("sales", [("a", {"shop": "a", "n": 2})])
+        self.await_results("totals", {"a": {"n": 2}})
 
     def test_it_goes_on_in_a_restored_cluster(self):
         self.sales(a=1, b=2)

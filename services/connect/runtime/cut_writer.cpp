@@ -23,7 +23,10 @@ routine<void> cut_writer::add(std::string topic, bool has_lost_records) {
       });
   PESSOA_AWAIT_TRY(const auto ends, std::move(asking_ends));
   PESSOA_AWAIT_TRY(const auto stored, std::move(asking_cut));
-  const bool is_new = has_lost_records || !is_cut_note(stored.front().metadata);
+  const bool is_new =
+      has_lost_records || stored.front().offset < 0 || std::ranges::any_of(stored, [](const auto& each) {
+        return each.offset >= 0 && !is_cut_note(each.metadata);
+      });
   for (size_t i = 0; i < all.size(); ++i) {
     const auto note = is_new ? std::nullopt : cut_note::decode(stored[i].metadata);
     auto& added = partitions_[all[i]] = {known.id, note ? stored[i].offset : 0, note.value_or(cut_note{})};

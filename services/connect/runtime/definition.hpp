@@ -41,6 +41,7 @@ struct definition {
   bool is_staged = false; // a staged_sink, whose `topics` may have patterns
   bool is_shared = false; // a source that declines to own its tables
   // Of a view: works on its cache while the worker has no task. True: that has caught up. Runs on the connector's thread.
+  // Error also: invalid_record, if it has caught up, but a bad row holds its results back.
   std::function<result<bool>()> stand_by = {};
 
   [[nodiscard]] bool is_source() const { return make_source != nullptr; }

@@ -47,8 +47,10 @@ routine<output_claims::standing> output_claims::claim(client::known_topic topic,
     co_return blocked("a view owns its output, which needs release 0.7 on all nodes", "upgrade all nodes");
   if (claimed) co_return *claimed ? standing::owned : standing::awaits_upgrade;
   auto why = claimed.error();
-  if (why.reason == error_reason::foreign_records && !of.is_view())
-    why.hint = "set shared = true to write beside them, or " + why.hint;
+  if (why.reason == error_reason::foreign_records)
+    why.hint = of.is_view() ? "insert into another topic; or, to replace those records, run: "
+                                  + hand_over_command(topic.info.name, claimant_.owner)
+                            : "set shared = true to write beside them, or " + why.hint;
   if (why.code == ec::topic_denied)
     why.hint = "give this user that right; or, to take the topic as it is, run: "
                + hand_over_command(topic.info.name, claimant_.owner);

@@ -34,6 +34,11 @@ routine<void> await_replacement(context& shared, stored_state before) {
   for (bool has_passed_own = before.digest == shared.of().digest;;) {
     PESSOA_AWAIT(const auto followed, follow_settings(shared, before, has_passed_own));
     if (followed) co_return followed;
+    const auto& own = shared.state_topic;
+    PESSOA_AWAIT(const auto now, find_topic(shared.cluster, own.info.name));
+    if (now ? now->id != own.id : now.error().code == ec::unknown_topic)
+      co_return blocked("topic " + own.info.name + " was deleted, which has the view's statement and status",
+                        "start the worker again");
     PESSOA_AWAIT_CHECK(shared.cluster.sleep(replacement_retry_pause));
   }
 }

@@ -5,7 +5,7 @@
 
 namespace pessoa::connect {
 
-// Ends only then. `before`: the state as it was before this worker registered.
+// Ends only then, or with an error if the state topic is deleted. `before`: the state as it was before this worker registered.
 routine<void> await_replacement(context& shared, stored_state before);
 
 } // namespace pessoa::connect

@@ -640,8 +640,9 @@ routine<void> source_runner::commit(session& at) {
   auto offsets = ownership(*at.end);
   at.cuts.add_offsets(at.is_whole(), offsets.positions);
   PESSOA_AWAIT_CHECK(at.writer.commit(offsets));
+  // A cut alone is written also by a source that then fails again.
+  if (is_open_ && !at.obstacle && (at.bytes > 0 || !at.positions.empty())) attempts_.succeeded();
   confirm(at, std::exchange(at.positions, {}));
-  if (is_open_ && !at.obstacle && !(context_.of().is_view() && at.is_partial)) attempts_.succeeded();
   context_.count(std::exchange(at.counts, {}));
   at.commit_due.reset();
   at.bytes = 0;

@@ -1,6 +1,7 @@
 #include "services/connect/runtime/worker.hpp"
 #include "schema/error_reasons.hpp"
 
+#include "client/rpc/group_calls.hpp"
 #include "schema/base/joined.hpp"
 #include "services/connect/runtime/replacement_watch.hpp"
 #include "services/connect/runtime/setup.hpp"
@@ -36,6 +37,10 @@ client::client_config config_for_connector(const worker_options& options) {
 }
 
 constexpr auto is_closing = [](const auto& entry) { return entry.second->closing(); };
+
+bool is_held(const result<bool>& standing) {
+  return !standing && standing.error().code == ec::invalid_record;
+}
 
 task_status status_of(const task& running) {
   auto status = running.progress().status;
@@ -150,11 +155,20 @@ routine<void> worker::set_up() {
 
 // -- a view's cache ---
 
-// Before the worker leaves any trace, and before it replaces another statement.
+// Before the worker leaves any trace, and before it replaces another statement. Without results, it replaces no running one.
 routine<void> worker::catch_up() {
   for (;;) {
     PESSOA_AWAIT(const auto is_current, context_.call<bool>(context_.of().stand_by));
     if (is_current && *is_current) co_return result<void>{};
+    if (is_held(is_current)) {
+      auto asking = cluster_.call<client::group_description>(
+          [name = cluster_.config().group](client::engine& core) { return describe_group(core, name); });
+      PESSOA_AWAIT(const auto group, std::move(asking));
+      if (group ? group->members.empty() : group.error().code == ec::not_found) co_return result<void>{};
+      setup_.failed(is_current.error());
+      PESSOA_AWAIT_CHECK(cluster_.sleep(status_pause));
+      continue;
+    }
     if (!is_current && is_permanent(is_current.error())) co_return is_current.error();
     PESSOA_AWAIT_CHECK(cluster_.sleep(is_current ? standby_pause : setup_.failed(is_current.error())));
   }
@@ -165,10 +179,14 @@ routine<void> worker::stand_by() {
     while (!tasks_.empty())
       PESSOA_AWAIT_CHECK(cluster_.yield());
     PESSOA_AWAIT(const auto is_current, context_.call<bool>(context_.of().stand_by));
-    if (is_current && *is_current) standby.succeeded();
-    PESSOA_AWAIT_CHECK(cluster_.sleep(!is_current   ? standby.failed(is_current.error())
-                                      : *is_current ? context_.options.commit_interval
-                                                    : standby_pause));
+    duration pause = standby_pause;
+    if (is_current ? *is_current : is_held(is_current)) {
+      standby.succeeded();
+      pause = context_.options.commit_interval;
+    } else if (!is_current) {
+      pause = standby.failed(is_current.error());
+    }
+    PESSOA_AWAIT_CHECK(cluster_.sleep(pause));
   }
   co_return result<void>{};
 }

@@ -282,9 +282,11 @@ void name_scope::resolve(syntax& node) const {
     node = std::move(merged);
     return resolve(node);
   }
-  if (holder == nullptr && outer_ != nullptr && !node.path.empty() && !knows(node.path.front().name)) {
-    const bool is_own_part = is_record_part(node.path.front().name) && !topics_.empty();
-    if (outer_->claims(node, is_column && !is_own_part && !may_have_more())) return outer_->resolve(node);
+  // The alias of an enclosing query comes before a column of that name, and any other name after it.
+  if (holder == nullptr && outer_ != nullptr && !node.path.empty()) {
+    const auto& name = node.path.front().name;
+    const bool is_own = knows(name) || (is_record_part(name) && !topics_.empty());
+    if (outer_->claims(node, is_column && !is_own && !may_have_more())) return outer_->resolve(node);
   }
   if (sources_.empty())
     throw refusal{node.position, "the query has no FROM, so it has no columns",

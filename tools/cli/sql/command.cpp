@@ -266,6 +266,8 @@ void add_sql(program::command root, program::invocation& inv) {
       "The dialect is a subset of PostgreSQL's, and JSON members are columns. A compacted topic is a table "
       "of its\n"
       "latest values. A SELECT ends; an INSERT runs until Ctrl-C, exactly once.\n"
+      "With WITH or another nested form it is a view: its steps are 25ms apart, and its dead letters go to "
+      "connect.NAME.dead.\n"
       "Examples:\n"
       "  pessoa sql \"SELECT shop, sum(amount) FROM orders WHERE amount > 100 GROUP BY shop ORDER BY 2 "
       "DESC\"\n"

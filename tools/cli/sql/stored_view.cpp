@@ -78,7 +78,7 @@ sql::view::result_encoder make_encoder(const schemas::record_schemas& schemas, c
           .value = [encoding](std::string json) { return encoding->encoded_value(std::move(json)); },
           .key_bytes_max = indexed_key_bytes_max,
           .bytes_max = bytes_max,
-          .limit_name = "max.message.bytes of topic " + target};
+          .limit_name = "max.message.bytes of topic " + target + " as it was at the worker's start"};
 }
 
 client::result<streams::state_directory> open_state_directory(persistence::storage_env& disk,

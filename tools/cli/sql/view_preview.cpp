@@ -1,6 +1,7 @@
 #include "tools/cli/sql/view_preview.hpp"
 
 #include "client/cluster_state.hpp"
+#include "schema/base/printable.hpp"
 #include "services/program/interrupt.hpp"
 #include "services/query/schema_watch.hpp"
 #include "services/view/view_follower.hpp"
@@ -46,7 +47,7 @@ int preview_view(const client::cluster& cluster, const query::planned_query& que
     return {};
   };
   const auto print = [&term](std::string_view key, std::optional<std::string_view> value) {
-    term.write(std::string{key} + "\t");
+    term.write(printable(key) + "\t");
     term.data_line(value.value_or("null"));
   };
   const auto driver = make_view_driver(cluster, make_view_setup(
