@@ -83,7 +83,7 @@ def compare_cpu(world: World, rows: int, rounds: int) -> None:
                     output.await_count(rows)
                     each.append(cpu_seconds(worker) + cpu_seconds(node) - before)
         view, application = (1e6 * statistics.median(each) / rows for each in seconds)
-        print(f"{name}: {view:.2f} µs of worker and node for a row as a view, {application:.2f} as an application, {view / application:.2f}",
+        print(f"{name}: {view:.2f} µs a row, worker and node, as a view, {application:.2f} as an application, {view / application:.2f}",
               flush=True)
 
 
@@ -91,7 +91,7 @@ def measure_memory(world: World, rows: int, mebibytes: int) -> None:
     for topic, count, memory in (("tenth", rows // 10, mebibytes), ("orders", rows, mebibytes), ("orders", rows, 100 * mebibytes)):
         with inserting(world, as_view(QUERIES["sum of a join"].format(topic)), "--memory", f"{memory}MiB") as (worker, output):
             output.await_count(count)
-            print(f"{count:,} rows with --memory {memory}MiB: {cpu_seconds(worker):.2f} CPU seconds, {peak_mebibytes(worker):.0f} MiB at most",
+            print(f"{count:,} rows with --memory {memory}MiB: {cpu_seconds(worker):.2f} CPU s, {peak_mebibytes(worker):.0f} MiB at most",
                   flush=True)
 
 

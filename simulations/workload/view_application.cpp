@@ -47,7 +47,8 @@ std::shared_ptr<const connect::definition> define_totals(world& of, client_proce
                                   2,
                                   std::nullopt,
                                   {{"cleanup.policy", "compact"},
-                                   {"segment.ms", "200"}, {"min.cleanable.dirty.ratio", "0.01"},
+                                   {"segment.ms", "200"},
+                                   {"min.cleanable.dirty.ratio", "0.01"},
                                    {"message.timestamp.after.max.ms", std::to_string(INT64_MAX)}}},
                                  totals_statement};
   auto out = std::make_shared<connect::definition>(define_view(
@@ -76,7 +77,7 @@ class view_application::reader final : public hosted_worker {
 public:
   // A slow one reads the whole topic for each step, so that compaction overtakes it.
   reader(view_application& of, client_process& in, bool is_slow)
- : of_(of), is_slow_(is_slow), cluster_(in.core(), reading_committed(in.config())), life_(live()) {}
+      : of_(of), is_slow_(is_slow), cluster_(in.core(), reading_committed(in.config())), life_(live()) {}
 
   std::optional<client::result<void>> step() override {
     cluster_.begin_step();
@@ -96,7 +97,8 @@ private:
   client::routine<void> follow() {
     PESSOA_AWAIT_TRY(const auto topic, find_topic(cluster_, totals_topic));
     std::map<int64_t, int64_t> results;
-    const view::step_reader::visitor note = [this, &results](size_t /*input*/, const client::received& record) {
+    const view::step_reader::visitor note = [this, &results](size_t /*input*/,
+                                                             const client::received& record) {
       if (is_slow_ && chance(of_.world_.random().workload, 80)) return false;
       const auto key = std::stoll(std::string{record.key.value_or("")});
       results.erase(key);
@@ -136,15 +138,21 @@ void view_application::start() {
   const auto launch_view = [this](client_process& in, sim_disk& disk, const line_log& log) {
     return host_connectors(world_, in, {define_totals(world_, in, disk, log)}, log);
   };
-  auto& sources = hosts_.emplace_back(world_, settings_, 3, worker_kind{"bank worker", "10.0.12.", complete, launch_source});
+  auto& sources = hosts_.emplace_back(world_, settings_, 3,
+                                      worker_kind{"bank worker", "10.0.12.", complete, launch_source});
   if (chance(world_.random().knobs, 70)) sources.calm();
   hosts_.emplace_back(world_, settings_, worker_count_,
                       worker_kind{"view worker", "10.0.13.", complete, launch_view});
   for (const bool is_slow : {false, true}) {
-    const auto launch_reader = [this, is_slow](client_process& in, sim_disk& /*disk*/, const line_log& /*log*/) {
+    const auto launch_reader = [this, is_slow](client_process& in, sim_disk& /*disk*/,
+                                               const line_log& /*log*/) {
       return std::make_unique<reader>(*this, in, is_slow);
     };
-    hosts_.emplace_back(world_, settings_, 1, worker_kind{is_slow ? "slow view reader" : "view reader", is_slow ? "10.0.15." : "10.0.14.", complete, launch_reader}).calm();
+    hosts_
+        .emplace_back(world_, settings_, 1,
+                      worker_kind{is_slow ? "slow view reader" : "view reader",
+                                  is_slow ? "10.0.15." : "10.0.14.", complete, launch_reader})
+        .calm();
   }
 }
 

@@ -118,7 +118,8 @@ class Cuts(CapturedWorld):
         self.ok("topic", "create", "vault", "-c", "cleanup.policy=compact", "-c", "max.message.bytes=1024")
         self.fails(1, "too large", "connect", "run", self.file, "-e")
         view = self.insert(SPREAD)
-        self.fails(1, "accounts has no complete state yet: the first snapshot of source db has written about", "sql", "SELECT count(*) FROM accounts")
+        self.fails(1, "accounts has no complete state yet: the first snapshot of source db has written about",
+                   "sql", "SELECT count(*) FROM accounts")
         self.assertIn("has no complete state yet", view.log())
         self.ok("topic", "alter", "vault", "-c", "max.message.bytes=100000")
         self.ok("connect", "run", self.file, "-e")

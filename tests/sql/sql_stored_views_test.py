@@ -65,7 +65,8 @@ class Replacements(ViewWorld):
     def test_the_orders_of_a_customer(self):
         self.table("customers", [(str(i), {"id": i, "name": name}) for i, name in enumerate(["Ana", "Bo", "Cy"])])
         self.table("orders", [(str(i), {"id": i, "customer": i % 2, "total": i}) for i in range(3)], 3)
-        orders = "SELECT c.name, (SELECT json_agg(o.id ORDER BY o.id) FROM orders o WHERE o.customer = c.id {}) AS orders FROM customers c {}"
+        orders = """SELECT c.name, (SELECT json_agg(o.id ORDER BY o.id) FROM orders o WHERE o.customer = c.id {}) AS orders
+                    FROM customers c {}"""
         self.replace("documents", orders.format("", ""), orders.format("AND o.total > 0", "WHERE c.id < 2"),
                      {"0": {"name": "Ana", "orders": [0, 2]}, "1": {"name": "Bo", "orders": [1]}, "2": {"name": "Cy", "orders": None}},
                      {"0": {"name": "Ana", "orders": [2]}, "1": {"name": "Bo", "orders": [1]}})
@@ -79,7 +80,8 @@ class Replacements(ViewWorld):
                      {"t": {"best": "d c"}, "c": {"best": "e"}}, {"t": {"best": "c b"}})
 
     def test_the_last_24_hours(self):
-        self.table("orders", [(str(hours), {"shop": shop, "at": time.time() - 3600 * hours}) for shop, hours in zip("aabb", (1, 20, 22, 30))])
+        self.table("orders", [(str(hours), {"shop": shop, "at": time.time() - 3600 * hours})
+                              for shop, hours in zip("aabb", (1, 20, 22, 30))])
         recent = "SELECT shop AS _key, count(*) AS n FROM orders WHERE at > now() - interval '{} hours' GROUP BY shop"
         self.replace("recent", recent.format(24), recent.format(2), {"a": {"n": 2}, "b": {"n": 1}}, {"a": {"n": 1}})
         self.put("orders", [("soon", {"shop": "c", "at": time.time() - 2 * 3600 + 5})])
@@ -172,7 +174,8 @@ class Recovery(ViewWorld):
         self.ok("topic", "delete", "connect.sql-totals", "--yes")
         self.assertEqual(view.process.wait(PATIENCE), 1)
         self.assertIn("start the worker again", view.log())
-        self.assertIn(b"has no position in it", self.run_command("group", "seek", "connect.sql-totals", "--topic", "totals", "--to", "end").err)
+        moved = self.run_command("group", "seek", "connect.sql-totals", "--topic", "totals", "--to", "end")
+        self.assertIn(b"has no position in it", moved.err)
         self.insert(SUMS)
         self.put("sales", [("a", {"shop": "a", "n": 2})])
         self.await_results("totals", {"a": {"n": 2}})

@@ -98,6 +98,16 @@ connect::bad_record_policy policy_of(const streams::settings& settings) {
                                         : connect::bad_record_policy::dead_letter;
 }
 
+// A standby waits for a dead worker's session, and readers for its transaction if nobody replaces it.
+client::client_config config_for_view(const client::cluster& cluster) {
+  auto out = cluster.internals()->config;
+  const auto given = cluster.settings().changed();
+  if (!given.contains("session.timeout.ms") && !given.contains("heartbeat.interval.ms"))
+    out.session = std::chrono::seconds{2};
+  if (!given.contains("transaction.timeout.ms")) out.transaction_timeout = std::chrono::seconds{10};
+  return out;
+}
+
 client::result<void> work(const client::cluster& cluster, const connect::worker_options& options,
                           program::metrics_page* page) {
   const auto& core = cluster.internals()->core;
@@ -174,7 +184,7 @@ int run_stored_view(const client::cluster& cluster, const query::planned_query& 
   const auto ended = work(cluster,
                           {.of = std::make_shared<connect::definition>(
                                define_view(stored, make_view_driver(cluster, std::move(setup)))),
-                           .client = cluster.internals()->config,
+                           .client = config_for_view(cluster),
                            .log = log,
                            .memory_bytes = writer_memory_bytes,
                            .commit_interval = options.step_interval},
