@@ -49,7 +49,8 @@ result<void> check_keeps_rows(const client::topic_info& input) {
 result<void> check_columns(const sql::source_plan& source, const client::topic_info& topic) {
   if (!source.is_table || !source.description || source.description->is_open) return {};
   for (const auto& each : source.fields) {
-    if (each.from != sql::field::origin::member || each.is_star() || each.is_guess || each.use.union_column)
+    if (each.from != sql::field::origin::member || each.is_star() || each.is_guess
+        || each.use.choice != nullptr)
       continue;
     const auto& name = each.path.front().name;
     const bool may_be_absent = topic.owner.empty() && (each.is_tested_for_null || each.has_alternative);
