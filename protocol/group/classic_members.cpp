@@ -537,7 +537,10 @@ group_error classic_members::check_transactional_commit(const commit_offsets& as
 
 bool classic_members::belongs_to_another(const offset_to_commit& what, const std::string& name) const {
   auto found = owners_.find({what.topic, what.partition.index.value()});
-  return found != owners_.end() && found->second.member != name;
+  if (found == owners_.end() || found->second.member == name) return false;
+  // No further round need come to end the claim on a topic without subscribers, and a member may read it unassigned.
+  const auto subscribed = found->second.gives_up ? subscribed_topics() : std::nullopt;
+  return !subscribed || subscribed->contains(what.topic);
 }
 
 // -- to the newer protocol and back ---

@@ -8,6 +8,7 @@ from pathlib import Path
 
 from capture_world import CaptureWorld
 from tier import long_test
+from world import BINARY
 
 SEED = int(os.environ.get("PESSOA_SEED", "1"))
 TABLES = ("checking", "savings")
@@ -51,14 +52,17 @@ class Bank(CaptureWorld):
         for table in TABLES:
             self.assertEqual(self.differences(table, f"copied.{table}"), [])
 
+    def await_offsets(self):
+        self.until(lambda: {(task["state"], task["lag"]) for task in self.tasks("copy")} == {("running", 0)}, "no task lags")
+
     def psql(self, text):
         """Runs in the background."""
         script = Path(self.path(f"script-{len(self.workers)}.sql"))
         script.write_text(text)
         return self.spawn(self.server.command("psql", "-XqAt", "-f", str(script), self.database))
 
-    def watch(self):
-        self.watcher = self.psql(STATE.format("copied") + r" \watch 0.005")
+    def watch(self, query=STATE.format("copied")):
+        self.watcher = self.psql(query + r" \watch 0.005")
         self.until(self.watcher.log, "the first read")
 
     def assert_whole_reads(self):
@@ -107,7 +111,7 @@ class Transfers(Bank):
         writer.process.kill()
         self.await_copy()
         self.assertGreater(self.assert_whole_reads(), len(faults))
-        self.until(lambda: {task["lag"] for task in self.tasks("copy")} == {0}, "no task lags")
+        self.await_offsets()
 
     def test_every_read_has_the_total(self):
         self.run_transfers(["compaction", "sink"])
@@ -115,6 +119,41 @@ class Transfers(Bank):
     @long_test
     def test_every_read_has_the_total_through_kills(self):
         self.run_transfers(random.Random(SEED).sample(["source", "sink", "node", "compaction"] * 2, 8))
+
+    @long_test
+    def test_results_of_a_view_have_the_total_beside_the_tables_of_its_source(self):
+        self.open_accounts(40)
+        self.sql("CREATE TABLE copied.sums (id int PRIMARY KEY, balance int, moves int)")
+        self.catch_up(self.bank())
+        self.worker(self.config(self.bank()))
+        self.ok("topic", "create", "sums", "-p", "8", "-c", "cleanup.policy=compact")
+        self.spawn([BINARY, "sql", """INSERT INTO sums WITH accounts AS (
+            SELECT id, balance, moves FROM "shop.checking" UNION ALL SELECT id, balance, moves FROM "shop.savings")
+            SELECT id, sum(balance) AS balance, sum(moves) AS moves FROM accounts GROUP BY id"""])
+        self.watch("SELECT sum(balance), sum(moves) FROM copied.sums")
+        self.worker(self.config(self.copy(topics=["shop.checking", "shop.savings", "sums"])))
+        self.await_copy()
+        self.until(lambda: self.sql("TABLE copied.sums"), "the first results")
+        chance = random.Random(SEED)
+        self.sql("".join(transfer(chance, 40) + "SELECT FROM pg_sleep(0.003);" for _ in range(500)))
+        self.await_copy()
+        self.assertGreater(self.assert_whole_reads(), 1)
+
+    @long_test
+    def test_sink_needs_no_right_on_the_source(self):
+        self.node = self.start(self.path("secured"), "--secret-file", self.path("secret"))
+        self.env["PESSOA_SECRET_FILE"] = self.path("secret")
+        self.open_accounts(40)
+        self.catch_up(self.bank())
+        Path(self.path("password")).write_text("password-of-app\n")
+        login = self.ok("user", "create", "app", "--password-file", self.path("password"), "--for", "profile").out
+        Path(self.path("login")).write_bytes(login)
+        config = self.config(self.copy())
+        for operation, kind, pattern in map(str.split, self.ok("connect", "rights", config).out.decode().splitlines()):
+            self.ok("acl", "add", "app", operation, f"--{kind}", pattern)
+        self.ok("connect", "run", config, "-e", "--client-settings", self.path("login"))
+        self.assertEqual(self.sql("SELECT count(*), count(DISTINCT xmin::text) FROM copied.pessoa_offsets"), ["16|1"])
+        self.await_copy()
 
     def test_step_reads_on_when_compaction_has_passed_its_cut(self):
         self.open_accounts(10_000)
@@ -240,6 +279,20 @@ class Changes(Bank):
         self.assert_whole_reads()
         self.assertNotRegex(sink.log(), "retrying|blocked")
 
+    def test_worker_goes_on_when_a_member_that_subscribes_to_the_tables_has_left(self):
+        """As a worker of 0.6 does."""
+        self.open_accounts(40)
+        self.catch_up({**self.bank(), **self.copy()})
+        former = self.spawn([BINARY, "consume", "shop.checking", "-g", "connect.copy"])
+        self.until(lambda: any(task["owner"] for task in self.tasks("copy")), "the member has partitions")
+        sink = self.worker(self.config(self.copy()))
+        self.until(lambda: "has 16 tasks" in sink.log(), "the worker has joined")
+        former.stop()
+        self.sql("UPDATE checking SET moves = 1")
+        self.catch_up(self.bank())
+        self.await_copy()
+        self.await_offsets()
+
     def test_one_worker_takes_the_tables_when_they_get_an_owner_and_other_topics_stay_shared(self):
         self.open_accounts(40)
         self.sql("CREATE TABLE copied.notes (id int)")
@@ -262,6 +315,7 @@ class Changes(Bank):
             self.sql("".join(transfer(chance, 40) for _ in range(100)))
             self.produce("shop.notes", [{"id": number}])
             self.await_copy()
+            self.await_offsets()
             sinks.append(self.worker(config))
             self.assertEqual(sinks[number].stop(), 0)
         self.sql(transfer(chance, 40))

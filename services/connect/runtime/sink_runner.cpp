@@ -195,7 +195,7 @@ std::string sink_runner::describe(int64_t offset) const {
 routine<void> sink_runner::serve() {
   for (;;) {
     PESSOA_AWAIT(auto outcome, serve_session());
-    if (outcome || !is_new_start(outcome.error())) {
+    if (outcome || !share_->is_stepping() || !is_new_start(outcome.error())) {
       if (!outcome && steps_) steps_->note_failure(name());
       co_return outcome;
     }

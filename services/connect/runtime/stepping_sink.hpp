@@ -5,20 +5,13 @@
 #include "pessoa/connect/connector.hpp"
 
 #include <string>
-#include <string_view>
 #include <utility>
 
 namespace pessoa::connect {
 
-inline constexpr std::string_view new_start_hint = "the task starts again";
-
-// No fault: the task opens again at once, and its status stays as it is.
-inline error starts_again(std::string why) {
-  auto out = unavailable(std::move(why));
-  out.hint = new_start_hint;
-  return out;
-}
-inline bool is_new_start(const error& why) { return why.hint == new_start_hint; }
+// No fault of a stepping sink: the task opens again at once, and its status stays as it is.
+inline error starts_again(std::string why) { return {ec::condition_failed, std::move(why)}; }
+inline bool is_new_start(const error& why) { return why.code == ec::condition_failed; }
 
 // A second base class of such a sink. Its open() returns the committed offset. After an error, drop_step() follows.
 class stepping_sink {

@@ -548,7 +548,8 @@ private:
     auto outcome = transact(to, batch, step, {});
     // A new right, policy or trigger does not change the table's version.
     if (const bool has_failed =
-            outcome ? !outcome->records.empty() : outcome.error().code != ec::disconnected;
+            outcome ? !outcome->records.empty()
+                    : outcome.error().code != ec::disconnected && !is_new_start(outcome.error());
         has_failed && batch.next > to.surveyed_until[batch.of.index]) {
       to.surveyed_until[batch.of.index] = batch.next;
       if (!outcome && step != nullptr) step->abandon();
