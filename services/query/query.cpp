@@ -51,10 +51,7 @@ public:
     PESSOA_TRY(const auto offsets, supply_.note_ends([this] { return hooks_.check(0); }));
     for (const auto each : offsets)
       progress_.push_back({.wanted = each});
-    for (const auto& linked : planned_.plan->links)
-      if (std::ranges::any_of(linked.root->stand_ins,
-                              [](const std::string& each) { return sql::normal_number(each) != each; }))
-        decide_spellings(linked, nullptr);
+    decide_for_unread_values();
     query_.step();
     if (const auto notice = plan_.zone.take_notice(plan_.wording)) hooks_.say(*notice);
     for (size_t source = 0; source < plan_.sources.size(); ++source)
@@ -77,16 +74,44 @@ private:
                                                           : UINT64_MAX);
   }
 
+  // The other decisions wait until a reader meets a value for which they matter.
+  void decide_for_unread_values() {
+    const auto meets_unread = [this](sql::field_place at) {
+      return plan_.sources[at.first].fields[at.second].use.meets_unread_values;
+    };
+    for (const auto& linked : plan_.links)
+      if (std::ranges::any_of(linked.places, meets_unread)
+          || std::ranges::any_of(linked.root->stand_ins,
+                                 [](const std::string& each) { return sql::normal_number(each) != each; }))
+        decide_spellings(linked, nullptr);
+    for (const auto& linked : plan_.parts)
+      if (const auto [source, slot] = linked.places.front();
+          plan_.sources[source].fields[slot].empty_is == sql::empty_text::by_other_values
+          && std::ranges::any_of(linked.places, meets_unread))
+        decide_empty_text(linked);
+  }
+
   // Of a member, and of those with which it is matched.
   sql::member_content find_content(size_t source, const sql::field& member) {
-    const std::pair place{source, plan_.sources[source].slot_of(member).value_or(0)};
+    const sql::field_place place{source, plan_.sources[source].slot_of(member).value_or(SIZE_MAX)};
     for (const auto& linked : planned_.plan->links)
       if (member.use.is_matched && std::ranges::count(linked.places, place) > 0) {
         if (!linked.root->has_numbers) decide_spellings(linked, &member);
         return linked.root->has_numbers == true ? sql::member_content::numbers_or_times
                                                 : sql::member_content::other;
       }
+    for (const auto& linked : plan_.parts)
+      if (std::ranges::contains(linked.places, place)) return decide_empty_text(linked);
     return content_in(source, member);
+  }
+
+  sql::member_content decide_empty_text(const sql::linked_parts& linked) {
+    auto content = sql::member_content::nothing;
+    for (const auto& [source, slot] : linked.places)
+      content = std::max(content, content_in(source, plan_.sources[source].fields[slot]));
+    for (const auto& each : linked.uses)
+      each->is_never_empty = content == sql::member_content::numbers_or_times;
+    return content;
   }
 
   // `padded`: the member that has a number with needless zeros; null if a constant has them.
