@@ -60,7 +60,7 @@ std::optional<std::string> cluster_access::take_trouble() {
 
 partition_reader::partition_reader(cluster_access& cluster, topic_partition at, topic_id topic,
                                    const reader_position& from)
-    : cluster_(cluster), at_(std::move(at)) {
+    : cluster_(cluster), at_(std::move(at)), taken_end_(std::max<int64_t>(from.offset, 0)) {
   const bool is_new = cluster_.assigned_.emplace(at_, topic).second;
   PESSOA_ASSERT(is_new, to_string(at_));
   assign();
