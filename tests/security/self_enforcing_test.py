@@ -46,7 +46,7 @@ class SelfEnforcing(SecuredWorld, ConsoleWorld):
         self.assertNotIn("permissive", self.report())
 
     def test_a_node_without_the_secret_joins_only_after_the_choice_to_relax(self):
-        self.members = [self.start(self.path("1"))]
+        self.members = [self.start(self.path("1"), "--peer-listen", "127.0.0.1:0")]
         self.restart(0, *self.secret, "--enforce-after", "25h")
         join = "--peer-listen", "127.0.0.1:0", "--join", self.members[0].at["peer"]
         stranger = Node(self, self.path("2"), *join, new=False)

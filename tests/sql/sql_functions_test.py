@@ -143,7 +143,7 @@ class Functions(SqlWorld):
         for zone in "+14:00", "-12:00":
             [row] = self.select("SELECT current_date, now()::text", f"--time-zone={zone}")
             self.assertEqual(row["current_date"], row["now"][:10])
-        self.fails(2, r"no current_date(?s:.*)date\(_time\)", "sql", "INSERT INTO out SELECT current_date FROM t")
+        self.fails(2, "current_date stand only on one side(?s:.*)_time", "sql", "INSERT INTO out SELECT current_date FROM t")
         self.insert("INSERT INTO out SELECT date(_time) > '2020-01-01' AS recent, to_date(day, 'DD.MM.YYYY') AS day FROM t")
         self.assertEqual(self.await_written("out", 1)[0][1], {"recent": True, "day": "2026-12-24"})
 

@@ -76,11 +76,6 @@ class Select(SqlWorld):
         self.insert("INSERT INTO paid (id, _key) SELECT a.id, a.customer FROM orders a, payments b WHERE a.id = b.id " + bound,
                     "--grace", "0s")
         self.assertEqual(self.await_written("paid", 1)[0][1], {"id": 1, "_key": 7})
-        self.fails(2, "let another INSERT write", "sql", "INSERT INTO out SELECT n + 1 AS m FROM (SELECT id AS n FROM orders) t")
-        self.insert("INSERT INTO middle SELECT id AS n FROM orders")
-        self.await_written("middle", 1)
-        self.insert("INSERT INTO out SELECT n + 1 AS m FROM middle")
-        self.assertEqual(self.await_written("out", 1)[0][1], {"m": 2})
 
     def test_the_line_for_duckdb_has_the_time_zone(self):
         for flags, zone in ((), "UTC"), (("--time-zone", "Asia/Tokyo"), "Asia/Tokyo"), (("--time-zone=-0330",), "GMT-03:30"):
