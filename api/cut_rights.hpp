@@ -1,4 +1,4 @@
-// Whoever may read a table may learn its cuts, which lie in the group of its owner.
+// The right to read a table includes its cuts, which lie in the group of its owner.
 #pragma once
 
 #include "api/front.hpp"

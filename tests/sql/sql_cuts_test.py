@@ -109,8 +109,13 @@ class Cuts(CapturedWorld):
         source = self.worker(self.file)
         self.until(lambda: self.written("vault"), "the first snapshot")
         self.sql("TRUNCATE accounts")
-        self.await_state("db", "blocked")
-        time.sleep(3)
+        failures = set()
+
+        def has_failed_often():
+            failures.update(task["lastError"]["time"] for task in self.tasks("db") if task["lastError"])
+            return len(failures) >= 3
+
+        self.until(has_failed_often, "the source has tried three times")
         self.assertNotIn("has recovered", source.log())
 
     def test_before_the_first_snapshot_has_ended_a_select_waits_and_fails(self):

@@ -139,7 +139,8 @@ void add_own_rights(const sql::statement& statement, const std::string& applicat
   std::ranges::for_each(sql::topics_of(statement), add_tasks);
 }
 
-void add_view_rights(const std::string& name, program::needed_rights& into) {
+void add_view_rights(const std::string& name, const std::string& target, program::needed_rights& into) {
+  into.add_input(target); // it is compared with the results
   const auto home = connect::state_topic_of(name);
   into.add_own(resource_kind::topic, home);
   into.add_own(resource_kind::topic, connect::dead_letter_topic_of(name));
@@ -155,10 +156,10 @@ int print_rights(const sql::statement& statement, const sql_options& o, program:
   if (o.schemas.decode.any() || o.schemas.encode.any()) rights.add_input(std::string{schemas_topic});
   if (statement.target) {
     rights.add_output(names.emplace_back(*statement.target));
-    rights.add_input(*statement.target); // a view compares it with its results
     const auto application = names.emplace_back(application_of(o.continuous, *statement.target));
     add_own_rights(statement, application, rights);
-    add_view_rights(view_name_of(o.continuous, *statement.target), rights);
+    if (sql::needs_view(statement))
+      add_view_rights(view_name_of(o.continuous, *statement.target), *statement.target, rights);
   }
   for (const auto& name : names)
     if (const auto valid = check_topic_name(name); !valid)

@@ -143,7 +143,11 @@ std::string view_name_of(const continuous_options& options, const std::string& t
 
 bool has_run_as_view(const client::cluster& cluster, const std::string& target,
                      const continuous_options& options) {
-  return cluster.topic(connect::state_topic_of(view_name_of(options, target))).ok();
+  const auto name = view_name_of(options, target);
+  // The user of another query has no right on a view's state topic, and the audit log would note the question.
+  const auto output = cluster.topic(target);
+  return output && output->owner == joined(query_owner_prefix, name)
+         && cluster.topic(connect::state_topic_of(name));
 }
 
 int run_stored_view(const client::cluster& cluster, const query::planned_query& query,
