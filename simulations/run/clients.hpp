@@ -68,7 +68,7 @@ public:
   [[nodiscard]] uint64_t committed_records() const {
     return (transactions_ ? transactions_->committed_records() : 0)
            + (streams_ ? streams_->committed_records() : 0) + (tables_ ? tables_->committed_records() : 0)
-           + (connectors_ ? connectors_->committed_records() : 0) + (views_ ? views_->shown_commits() : 0)
+           + (connectors_ ? connectors_->committed_records() : 0) + (views_ ? views_->shown_records() : 0)
            + own_records_;
   }
   // All clients have gone.

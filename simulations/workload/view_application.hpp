@@ -26,7 +26,8 @@ public:
   // The part that has not finished since stop().
   [[nodiscard]] std::optional<std::string> open() const;
   void end() { hosts_.clear(); }
-  [[nodiscard]] uint64_t shown_commits() const { return static_cast<uint64_t>(shown_commit_); }
+  // Those of the commits that the view has shown. Each changes two accounts, and the count of commits.
+  [[nodiscard]] uint64_t shown_records() const { return 3 * static_cast<uint64_t>(shown_commit_); }
 
 private:
   class reader;
