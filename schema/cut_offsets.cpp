@@ -1,6 +1,7 @@
 #include "schema/cut_offsets.hpp"
 
 #include "schema/base/joined.hpp"
+#include "schema/topic_ownership.hpp"
 
 #include <sstream>
 
@@ -33,7 +34,7 @@ std::string cut_note::encode() const {
 bool is_cut_note(std::string_view metadata) { return cut_note::decode(metadata).has_value(); }
 
 std::string cut_group_of(std::string_view owner) {
-  return owner.empty() ? std::string{} : joined("connect.", owner.substr(owner.find(' ') + 1));
+  return joined(owner.starts_with(source_owner_prefix) ? "connect." : "", owner.substr(owner.find(' ') + 1));
 }
 
 } // namespace pessoa

@@ -2,7 +2,6 @@
 
 #include "schema/base/joined.hpp"
 #include "schema/base/shell_word.hpp"
-#include "schema/cut_offsets.hpp"
 #include "schema/topic_config.hpp"
 
 namespace pessoa {
@@ -25,10 +24,9 @@ result<void> check_owner(std::string_view owner) {
 }
 
 bool is_transactional_id_of(std::string_view owner, std::string_view id) {
-  if (!owner.empty() && id == cut_group_of(owner) + ".0") return true; // a view has one task
   const auto prefix = joined(is_source_owner(owner) ? "connect." : "", name_in_owner(owner), '.');
   if (!id.starts_with(prefix)) return false;
-  // A source's id goes on with the task's number, and a query's with an input topic and its partition.
+  // A source's id goes on with the task's number, and a query's with a topic and its partition.
   const auto task = id.substr(prefix.size());
   const auto dot = task.rfind('.');
   const bool names_topic = dot != std::string_view::npos;

@@ -4,6 +4,7 @@ pessoa_library(pessoa_query PRECOMPILED pessoa_cli_headers
     cluster_supply.cpp
     key_reader.cpp
     query.cpp
+    statement_record.cpp
     topic_reader.cpp
     look_ahead.cpp
     name_check.cpp
@@ -15,11 +16,10 @@ pessoa_library(pessoa_query_streams PRECOMPILED pessoa_cli_headers
     column_loss.cpp
     day_calendar.cpp
     followed_tables.cpp
+    regrouping.cpp
     schema_watch.cpp
     stream_schemas.cpp
     topology.cpp
-    query_topology.cpp
     stream_group_topology.cpp
     stream_join_topology.cpp
-    table_topology.cpp
   LINK pessoa_query pessoa_streams)

@@ -36,21 +36,19 @@ std::string advise_on_loss(const sql::plan& of, const sql::source_plan& source, 
 } // namespace
 
 client::result<void> report_column_losses(const sql::plan& of, const sql::read_columns& columns,
-                                          sql::rule_set rules, const std::string& application,
+                                          const std::string& application,
                                           const std::string& target,
                                           const std::function<void(const std::string&)>& warn) {
   for (const auto& topic : columns.uncertain_topics)
     warn("topic " + topic
          + " no longer describes all columns that the query reads, so it guesses their types, and would not "
            "notice a rename");
-  for (const auto& [index, lost] : columns.lost) {
-    const auto& source = of.sources[index];
-    const auto loss = describe_loss(source, lost);
-    const auto remedy = advise_on_loss(of, source, *lost.begin(), application, target);
-    if (rules >= sql::rule_set::third) return sql::query_failure{ec::invalid_config, loss, remedy}.why;
-    warn(joined(loss, ". The query goes on with NULL for it; ", remedy));
-  }
-  return {};
+  if (columns.lost.empty()) return {};
+  const auto& [index, lost] = *columns.lost.begin();
+  const auto& source = of.sources[index];
+  return sql::query_failure{ec::invalid_config, describe_loss(source, lost),
+                            advise_on_loss(of, source, *lost.begin(), application, target)}
+      .why;
 }
 
 } // namespace pessoa::query

@@ -6,9 +6,9 @@
 
 namespace pessoa::query {
 
-// Error: invalid_config, with a remedy. A query that began under earlier rules only warns.
+// Error: invalid_config, with a remedy.
 client::result<void> report_column_losses(const sql::plan& of, const sql::read_columns& columns,
-                                          sql::rule_set rules, const std::string& application,
+                                          const std::string& application,
                                           const std::string& target,
                                           const std::function<void(const std::string&)>& warn);
 

@@ -3,8 +3,6 @@
 #include "client/scan.hpp"
 #include "client/worker/topic_access.hpp"
 #include "schema/base/joined.hpp"
-#include "schema/base/shell_word.hpp"
-#include "schema/row_headers.hpp"
 #include "services/program/values.hpp"
 #include "services/query/part_decoder.hpp"
 #include "services/reports/partition_choice.hpp"
@@ -15,29 +13,14 @@ namespace pessoa::query {
 
 namespace {
 
-constexpr std::chrono::seconds idle_round_interval{1}, stall_time{10}, start_check_interval{10},
-    unmatched_report_interval{60};
+constexpr std::chrono::seconds idle_round_interval{1}, unmatched_report_interval{60};
 
-std::string setting_of(const client::topic_info& topic, const char* name, const char* otherwise) {
-  const auto found = topic.config.find(name);
-  return found == topic.config.end() ? otherwise : found->second;
-}
-
-bool can_lose_records(const client::topic_info& topic) {
-  return setting_of(topic, "cleanup.policy", "delete").find("delete") != std::string::npos;
-}
-
-// A table holds no rows that fail its own conditions, and a left join with a test for NULL asks for the misses.
+// A left join with a test for NULL asks for the misses.
 bool expects_misses(const sql::source_plan& table) {
-  return !table.filter.empty()
-         || (table.is_left_join && std::ranges::any_of(table.fields, &sql::field::is_tested_for_null));
+  return table.is_left_join && std::ranges::any_of(table.fields, &sql::field::is_tested_for_null);
 }
 
 } // namespace
-
-bool is_captured_row(const client::received& record) {
-  return !captured_row::header_of(record, "lsn").empty() && !captured_row::header_of(record, "op").empty();
-}
 
 client::result<std::unique_ptr<followed_tables>> followed_tables::start(const client::cluster& cluster,
                                                                         planned_query query, options given) {
@@ -53,18 +36,7 @@ client::result<std::unique_ptr<followed_tables>> followed_tables::start(const cl
     PESSOA_TRY(auto reader, self->open_reader(i));
     auto rows = std::make_unique<sql::row_table>(*self->query_.plan, i, self->memory_, reject,
                                                  make_part_decoder(self->decoding_));
-    if (given.reports_changes) {
-      rows->report_changes([self, i](const std::string& key) { self->note_change(i, key); });
-      if (client::has_retention(topics[i]))
-        self->note_warning(joined("retention can delete rows of the joined table ", topics[i].name,
-                                  ", and a running query does not notice that; to keep them: ",
-                                  command_for("topic alter", topics[i].name, "-c cleanup.policy=compact")));
-    }
-    self->tables_.push_back({.reader = std::move(reader),
-                             .rows = std::move(rows),
-                             .source = i,
-                             .watches_starts = given.reports_changes && can_lose_records(topics[i])
-                                               && !client::has_retention(topics[i])});
+    self->tables_.push_back({std::move(reader), std::move(rows)});
   }
   self->thread_ = std::jthread{[self](const std::stop_token& stop) { self->follow(stop); }};
   return out;
@@ -73,19 +45,13 @@ client::result<std::unique_ptr<followed_tables>> followed_tables::start(const cl
 followed_tables::followed_tables(client::cluster cluster, planned_query query, client::consumer source,
                                  options given)
     : cluster_(std::move(cluster)), query_(std::move(query)), source_(std::move(source)),
-      skips_bad_records_(given.skips_bad_records), row_wait_(given.row_wait),
+      skips_bad_records_(given.skips_bad_records), keeps_unmatched_(given.keeps_unmatched), row_wait_(given.row_wait),
       memory_(given.memory_bytes, "or raise --memory"),
-      decoding_(query_.decoding, [this](const std::string& text) { note_warning(text); }) {
-  if (given.reports_changes)
-    changes_ = std::make_shared<streams::detail::join_changes>([this] { request_round(); });
-}
+      decoding_(query_.decoding, [this](const std::string& text) { note_warning(text); }) {}
 
 client::result<topic_reader> followed_tables::open_reader(size_t source) {
   return topic_reader::open(cluster_, query_.topics[source], fetch_bytes_beside(memory_),
-                            [this](const std::string& text) {
-                              const auto held = lock();
-                              warnings_.push_back(wait_reason_ = text);
-                            });
+                            [this](const std::string& text) { note_warning(text); });
 }
 
 // -- for the worker ---
@@ -118,25 +84,12 @@ bool followed_tables::note_unmatched(size_t source, const client::received& reco
   return !is_expected;
 }
 
-void followed_tables::request_round() {
-  const auto held = lock();
-  is_round_wanted_ = true;
-  wake_.notify_one();
-}
-
 std::vector<const sql::row_table*> followed_tables::tables() const {
   std::vector<const sql::row_table*> out;
   out.reserve(tables_.size());
   for (const auto& each : tables_)
     out.push_back(each.rows.get());
   return out;
-}
-
-void followed_tables::report_long_wait() {
-  if (!changes_) return;
-  const auto held = lock();
-  changes_->set_stall(std::chrono::steady_clock::now() - round_ended_at_ < stall_time ? std::string{}
-                                                                                      : wait_reason_);
 }
 
 std::vector<std::string> followed_tables::take_warnings() {
@@ -155,16 +108,12 @@ std::vector<std::string> followed_tables::take_warnings() {
         joined("records without a matching row: ", program::format_count(unmatched_), " so far, the last in ",
                sql::describe(query_.topics.front().name, last_unmatched_), ", which found none in ",
                query_.topics[unmatched_source_].name,
-               query_.plan->sources[unmatched_source_].filter.empty() ? "" : " that satisfies the conditions",
                "; a later row does not change their results",
-               row_wait_.count() > 0 ? "" : ", but --grace lets them wait for it"));
+               row_wait_.count() > 0 ? "" : ", but --grace lets them wait for it",
+               keeps_unmatched_ && !query_.plan->sources[unmatched_source_].is_left_join
+                   ? "; they are kept as dead letters" : ""));
   }
   return std::exchange(warnings_, {});
-}
-
-std::string followed_tables::captured_topic() const {
-  const auto held = lock();
-  return captured_topic_;
 }
 
 std::optional<client::error> followed_tables::failure() const {
@@ -194,9 +143,8 @@ void followed_tables::follow(const std::stop_token& stop) {
       warnings_.push_back("the joined tables cannot be read, so the query waits: "
                           + client::to_string(ended.error()));
     is_retrying_ = !ended;
-    if (!ended) wait_reason_ = client::to_string(ended.error());
     wake_.wait_until(held, stop, next_round,
-                     [this] { return !is_retrying_ && (is_round_wanted_ || !wanted_.empty()); });
+                     [this] { return !is_retrying_ && !wanted_.empty(); });
   }
 }
 
@@ -205,10 +153,8 @@ client::result<void> followed_tables::run_round(const std::stop_token& stop) {
   // A record that the worker has seen is committed, whatever a node that is behind says of its partition.
   auto ends = [this] {
     const auto held = lock();
-    is_round_wanted_ = false;
     return wanted_;
   }();
-  if (changes_) changes_->begin_round();
   auto partitions = reports::partitions_of({query_.topics.front()});
   for (auto index = static_cast<int32_t>(partitions.size()); !ends.empty() && index <= ends.rbegin()->first;
        ++index)
@@ -216,28 +162,15 @@ client::result<void> followed_tables::run_round(const std::stop_token& stop) {
   PESSOA_TRY(const auto ranges, source_.offsets_of(partitions));
   for (size_t i = 0; i < ranges.size(); ++i)
     ends[partitions[i].partition] = std::max(ends[partitions[i].partition], ranges[i].end);
-  for (auto& each : tables_) {
-    const auto caught_up = catch_up(each, stop);
-    if (caught_up) continue;
-    // The next round loads it.
-    if (changes_ && caught_up.error().code == ec::offset_out_of_range) return reload(each, caught_up.error());
-    return caught_up.error();
-  }
+  for (auto& each : tables_)
+    PESSOA_CHECK(catch_up(each, stop));
   if (stop.stop_requested()) return {};
-  if (changes_) {
-    report_changes();
-    report_bad_rows();
-    changes_->end_round();
-    watch_starts();
-  }
   const auto held = lock();
   for (const auto& [partition, end] : ends)
     admitted_[partition] = std::max(admitted_[partition], end);
   std::erase_if(wanted_, [this](const auto& each) { return each.second <= admitted_[each.first]; });
   advance_waits(began);
   is_loaded_ = true;
-  wait_reason_.clear();
-  round_ended_at_ = std::chrono::steady_clock::now();
   return {};
 }
 
@@ -246,7 +179,6 @@ client::result<void> followed_tables::catch_up(table& behind, const std::stop_to
   auto apply = [this, &behind, &stop](const client::received& record) {
     if (stop.stop_requested() || !decoding_.await(record, [&stop] { return !stop.stop_requested(); })) return;
     const auto held = lock();
-    if (captured_topic_.empty() && is_captured_row(record)) captured_topic_ = record.topic;
     behind.rows->apply(record);
   };
   PESSOA_CHECK(reader.note_ends());
@@ -261,23 +193,6 @@ client::result<void> followed_tables::catch_up(table& behind, const std::stop_to
   return {};
 }
 
-client::result<void> followed_tables::reload(table& stale, const client::error& cause) {
-  PESSOA_TRY(stale.reader, open_reader(stale.source));
-  changes_->begin_reload();
-  const auto& topic = query_.topics[stale.source].name;
-  const auto held = lock();
-  stale.rows->clear();
-  warnings_.push_back(joined("loading the joined table ", topic, " again: ", cause.message));
-  // A first repeat is at once; later ones wait, so that a table which is never read in time does not keep a core busy.
-  is_round_wanted_ = ++stale.reloads == 1;
-  if (stale.reloads > 1)
-    warnings_.push_back(
-        joined("the joined table ", topic, " has been loaded again ", stale.reloads,
-               " times; raise its delete.retention.ms above the time that a worker may be away or "
-               "needs to read it"));
-  return {};
-}
-
 // Requires: the lock. Rounds that end close together share an entry, so that a long wait needs no more memory.
 void followed_tables::advance_waits(std::chrono::steady_clock::time_point round_began) {
   constexpr int entries_per_wait = 16;
@@ -288,49 +203,6 @@ void followed_tables::advance_waits(std::chrono::steady_clock::time_point round_
   if (waiting_.empty() || waiting_.back().until < until)
     waiting_.push_back({until + row_wait_ / entries_per_wait});
   waiting_.back().ends = admitted_;
-}
-
-// A worker that starts later would lack the rows that this one keeps.
-void followed_tables::watch_starts() {
-  const auto now = std::chrono::steady_clock::now();
-  if (now < starts_due_) return;
-  starts_due_ = now + start_check_interval;
-  for (auto& each : tables_) {
-    if (!each.watches_starts) continue;
-    const auto& topic = query_.topics[each.source];
-    const auto ranges = source_.offsets_of(reports::partitions_of({topic}));
-    if (!ranges) continue; // the next round reports the cause
-    if (each.first_ranges.empty()) each.first_ranges = *ranges;
-    each.watches_starts = std::equal(ranges->begin(), ranges->end(), each.first_ranges.begin(),
-                                     [](const auto& a, const auto& b) { return a.start == b.start; });
-    if (!each.watches_starts)
-      note_warning("records of the joined table " + topic.name
-                   + " were deleted without tombstones, and this worker keeps their rows; start all workers "
-                     "again to drop them");
-  }
-}
-
-// Requires: the lock. Before the first load has ended there is no task.
-void followed_tables::note_change(size_t source, const std::string& join_key) {
-  if (!is_loaded_) return;
-  changed_keys_.push_back(streams::detail::join_digest(source, join_key));
-  if (changed_keys_.size() > streams::detail::join_changes::queued_keys_max) report_changes();
-}
-
-// Changes wait for the end of their round, so that a bad row stops the query before it has revised any result.
-void followed_tables::report_changes() {
-  for (const auto digest : changed_keys_)
-    changes_->key_changed(digest);
-  changed_keys_.clear();
-}
-
-void followed_tables::report_bad_rows() {
-  uint64_t count = 0;
-  const auto held = lock();
-  for (const auto& each : tables_)
-    count += each.rows->bad_rows();
-  changes_->set_missing_cause(last_bad_record_);
-  changes_->set_missing_rows(count);
 }
 
 void followed_tables::note_warning(const std::string& text) {

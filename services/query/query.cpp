@@ -259,10 +259,10 @@ client::result<planned_query> plan_query(const client::cluster& cluster, sql::st
                                          const query_setup& setup) {
   planned_query out{{}, {}, setup.decoding};
   sql::plan_options options{.zone = setup.zone,
-                            .rules = setup.rules,
                             .wording = setup.wording,
                             .rows_max = setup.rows_max,
-                            .is_view = setup.is_view};
+                            .is_view = setup.is_view,
+.copies_stored_keys = setup.copies_stored_keys};
   std::map<std::string, client::topic_info> topics;
   for (const auto& name : sql::topics_of(parsed)) {
     PESSOA_TRY(auto topic, find_source_topic(cluster, name));

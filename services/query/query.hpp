@@ -18,14 +18,13 @@ struct planned_query {
 struct query_setup {
   types::time_zone zone = {};
   bool is_continuous = false;
-  sql::rule_set rules = sql::rule_set::current;
   remedy_wording wording = remedy_wording::command;
   schemas::decoding_setup decoding = {};        // if it decodes values, their schemas describe the topics
   std::optional<sql::earlier_run> earlier = {}; // of an INSERT
   // Waits after an outage of the registry, and returns whether to try again. Empty: an outage is an error.
   std::function<bool(const client::error&)> on_registry_outage = {};
   std::optional<uint64_t> rows_max = {}; // of a query that ends, as a further LIMIT
-  bool is_view = false;                  // of an INSERT
+  bool is_view = false, copies_stored_keys = false; // see sql::plan_options
 };
 
 // Errors also: unknown_topic; invalid_argument for a statement outside the subset.

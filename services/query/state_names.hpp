@@ -5,8 +5,8 @@
 
 namespace pessoa::query {
 
-inline constexpr const char *groups_name = "groups", *totals_name = "totals", *rows_name = "rows",
-                            *matches_name = "matches";
+inline constexpr const char *groups_name = "groups", *totals_name = "totals", *matches_name = "matches";
+inline constexpr const char* rows_name = "rows"; // of a query over tables of release 0.5 or 0.6
 inline constexpr std::array side_names{"left", "right"};
 
 // The rights of a query follow from these two lists. Any operator may have a changelog.

@@ -15,19 +15,23 @@ struct pessoa::streams::codec<pessoa::query::sql_topology::item> {
 
 template <>
 struct pessoa::streams::codec<pessoa::query::sql_topology::stored_group> {
-  static std::string encode(const pessoa::query::sql_topology::stored_group& of) {
-    std::string out;
-    sql::append_integer(out, of.is_visible ? 1 : 0);
-    of.totals.encode(out);
-    return out;
-  }
-  static pessoa::query::sql_topology::stored_group decode(std::string_view bytes) {
-    const bool is_visible = sql::take_integer(bytes) != 0;
-    return {sql::group::decode(bytes), is_visible};
-  }
+  static std::string encode(const pessoa::query::sql_topology::stored_group& of) { return of.encode(); }
+  static auto decode(std::string_view bytes) { return pessoa::query::sql_topology::stored_group::decode(bytes); }
 };
 
 namespace pessoa::query {
+
+std::string sql_topology::stored_group::encode() const {
+  std::string out;
+  sql::append_integer(out, is_visible ? 1 : 0);
+  totals.encode(out);
+  return out;
+}
+
+sql_topology::stored_group sql_topology::stored_group::decode(std::string_view bytes) {
+  const bool is_visible = sql::take_integer(bytes) != 0;
+  return {sql::group::decode(bytes), is_visible};
+}
 
 void sql_topology::add_to(stored_group& state, const item& input) {
   const auto& grouping = *plan_.grouping;

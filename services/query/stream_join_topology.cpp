@@ -15,22 +15,18 @@ struct pessoa::streams::codec<pessoa::query::sql_topology::side_row> {
     sql::append_values(out, of.row.columns);
     return out;
   }
-  static pessoa::query::sql_topology::side_row decode(std::string_view bytes) {
-    pessoa::query::sql_topology::side_row out;
-    out.row.origin = {static_cast<int32_t>(sql::take_integer(bytes)), sql::take_integer(bytes)};
-    if (const auto key = sql::take_value(bytes); !sql::is_null(key)) out.record_key = sql::to_text(key);
-    sql::take_values(bytes, out.row.columns);
-    return out;
-  }
+  static auto decode(std::string_view bytes) { return pessoa::query::sql_topology::side_row::decode(bytes); }
 };
 
 namespace pessoa::query {
 
-namespace {
-
-// The names of stored state.
-
-} // namespace
+sql_topology::side_row sql_topology::side_row::decode(std::string_view bytes) {
+  side_row out;
+  out.row.origin = {static_cast<int32_t>(sql::take_integer(bytes)), sql::take_integer(bytes)};
+  if (const auto key = sql::take_value(bytes); !sql::is_null(key)) out.record_key = sql::to_text(key);
+  sql::take_values(bytes, out.row.columns);
+  return out;
+}
 
 sql_topology::decoded<sql_topology::side_row> sql_topology::decode_side(size_t source,
                                                                         const client::received& record) {

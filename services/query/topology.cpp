@@ -1,9 +1,19 @@
 #include "services/query/topology.hpp"
 
+#include "schema/base/joined.hpp"
 #include "services/query/part_decoder.hpp"
+#include "services/query/statement_record.hpp"
+#include "services/sql/execution/result_row.hpp"
+#include "services/sql/planner/type_record.hpp"
 #include "services/sql/values/value_codec.hpp"
 #include "services/streams/core/bad_row.hpp"
+#include "services/streams/core/column_tags.hpp"
+#include "services/streams/core/statement_tag.hpp"
+#include "services/streams/core/store.hpp"
 #include "services/types/time_text.hpp"
+
+#include <algorithm>
+#include <span>
 
 namespace pessoa::query {
 
@@ -15,12 +25,77 @@ constexpr size_t record_results_bytes_max = 64 << 20;
 
 sql_topology::sql_topology(const sql::plan& of, const std::string& application, const std::string& target,
                            std::chrono::milliseconds grace, followed_tables* tables, stream_schemas& schemas)
-    : query_topology(of, application, tables, schemas), grace_(grace),
-      trial_reader_(of, 0, make_part_decoder(schemas.decoding)) {
+    : plan_(of), tables_(tables), schemas_(schemas),
+      mapper_(of, tables != nullptr ? tables->tables() : std::vector<const sql::row_table*>{}),
+      app_(application), grace_(grace), trial_reader_(of, 0, make_part_decoder(schemas.decoding)) {
+  readers_.emplace_back(of, 0, make_part_decoder(schemas.decoding));
+  if (of.stream_join) readers_.emplace_back(of, 1, make_part_decoder(schemas.decoding));
   const auto mapped = of.stream_join ? join_streams() : read_first_source();
   (of.grouping ? aggregate(mapped) : mapped)
       .map(&item::value)
       .write(target, stale_id_headers(of.grouping || of.stream_join, true));
+}
+
+void sql_topology::record_statement(std::string_view text) {
+  const auto types = sql::type_record::of(plan_);
+  app_.tag(streams::statement_tag, record_of_statement(text, types.digest_of_state()));
+  app_.tag(streams::types_tag, types.encode());
+}
+
+void sql_topology::tag_descriptions(const std::vector<client::topic_info>& sources,
+                                      const std::string& target, const std::set<std::string>& read_columns) {
+  for (const auto& each : sources)
+    app_.tag(streams::source_tag + each.name, streams::description_version(each));
+  app_.tag(streams::output_tag + target, types::encode_description(plan_.results));
+  for (const auto& each : read_columns)
+    app_.tag(streams::read_column_tag + each, {});
+}
+
+std::vector<std::string> sql_topology::take_warnings(bool at_end) {
+  auto out = tables_ != nullptr ? tables_->take_warnings() : std::vector<std::string>{};
+  for (auto& reader : readers_)
+    for (auto& each : reader.take_warnings(at_end))
+      out.push_back(std::move(each));
+  for (auto& each : mapper_.take_warnings(at_end))
+    out.push_back(std::move(each));
+  return out;
+}
+
+std::string sql_topology::value_of(sql::values result) const {
+  return schemas_.encoded_value(sql::to_json_object(plan_, std::move(result)));
+}
+
+// State that is made of _key would get a second spelling of each key. Members have no value until they are decoded.
+std::string sql_topology::with_key_decoding(const std::string& definition) const {
+  const bool reads_key = std::ranges::any_of(
+      std::span{plan_.sources}.first(readers_.size()), [](const sql::source_plan& source) {
+        return std::ranges::count(source.fields, sql::field::origin::key, &sql::field::from) > 0;
+      });
+  return reads_key ? schemas_.with_key_decoding(definition) : definition;
+}
+
+void sql_topology::tag_totals() {
+  app_.tag(totals_name, schemas_.with_key_encoding(with_key_decoding(plan_.grouping->definition)));
+}
+
+std::function<bool(const client::received&)> sql_topology::gate_of(size_t source) {
+  auto gate = schemas_.gate();
+  // Only the gate sees the tombstones of a stream.
+  if (auto& reader = readers_[source]; reader.watches_versions())
+    gate = [&reader, has_schemas = gate](const client::received& record) {
+      reader.watch_version(record);
+      return !has_schemas || has_schemas(record);
+    };
+  if (tables_ == nullptr) return gate;
+  return [tables = tables_, next = std::move(gate)](const client::received& record) {
+    return tables->admits(record) && (!next || next(record));
+  };
+}
+
+void sql_topology::check_group_key(const std::string& key) {
+  if (key.size() > streams::key_bytes_max)
+    throw sql::data_error{"the keys of its group have more than " + std::to_string(streams::key_bytes_max)
+                          + " bytes"};
 }
 
 sql_topology::item sql_topology::pack(sql::values made) const {
@@ -60,6 +135,7 @@ sql_topology::items sql_topology::read_first_source() {
                                                .gate = gate_of(0),
                                                .is_table = plan_.sources.front().is_table};
   if (tables_ != nullptr) options.is_unmatched = &decoded<item>::is_unmatched;
+  if (tables_ != nullptr && tables_->keeps_unmatched()) options.drop_reason = &decoded<item>::drop_reason;
   if (tables_ != nullptr)
     options.gate = [this, admits = options.gate](const client::received& record) {
       return admits(record) && !awaits_row(record);
@@ -88,8 +164,7 @@ sql_topology::decoded<sql_topology::item> sql_topology::decode_or_refuse_row(con
     return decode_first_source(record);
   } catch (const sql::data_error& e) {
     if (!plan_.sources.front().is_table || !record.key || !record.value) throw;
-    if (rules_ >= sql::rule_set::second) throw streams::bad_row{e.what()};
-    throw sql::data_error{std::string{e.what()} + "; the row's earlier result stays in the output"};
+    throw streams::bad_row{e.what()};
   }
 }
 
@@ -111,11 +186,14 @@ sql_topology::decoded<sql_topology::item> sql_topology::decode_first_source(cons
         throw sql::data_error{"its results have more than " + std::to_string(record_results_bytes_max >> 20)
                               + " MiB"};
     });
-    if (const auto source = mapper_.unmatched_source(); source && !is_table)
+    if (const auto source = mapper_.unmatched_source()) {
+      const auto& table = plan_.sources[*source];
       out.is_unmatched = tables_->note_unmatched(*source, record);
+      if (out.is_unmatched && out.items.empty() && !table.is_left_join)
+        out.drop_reason = "it has found no row in table " + table.topic;
+    }
   }
   if (window != nullptr && out.items.empty()) out.time = time_of_dropped(window->time, 0, record);
-  if (is_table) check_one_result(out.items.size());
   if (is_table && out.items.empty()) out.items.emplace_back();
   return out;
 }

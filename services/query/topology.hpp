@@ -1,19 +1,36 @@
-// The stream application of a continuous query that takes nothing back: one that begins with a stream. It also runs the
-// queries over tables that store no rows (tools/cli/sql/continuous.cpp).
+// The stream application of a continuous query that takes nothing back: one that begins with a stream, or a plain copy of a table.
 //
 // The work on one record is done while it is decoded, where a failure makes it a bad record: conversions, WHERE, joins
 // with tables, and the select list or the inputs of aggregates. Groups and joins of streams always repartition.
 #pragma once
 
-#include "services/query/query_topology.hpp"
+#include "pessoa/streams/topology.hpp"
+#include "services/query/followed_tables.hpp"
+#include "services/query/state_names.hpp"
+#include "services/query/stream_schemas.hpp"
 #include "services/sql/execution/group.hpp"
+#include "services/sql/execution/row_mapper.hpp"
+#include "services/streams/core/failure.hpp"
 
 namespace pessoa::query {
 
-class sql_topology final : public query_topology {
+class sql_topology {
 public:
+  // `tables` is null unless the query joins some; it, `of` and `schemas` outlive this.
   sql_topology(const sql::plan& of, const std::string& application, const std::string& target,
                std::chrono::milliseconds grace, followed_tables* tables, stream_schemas& schemas);
+  sql_topology(const sql_topology&) = delete;
+  sql_topology& operator=(const sql_topology&) = delete;
+
+  // It calls this object, so one thread runs it and takes the warnings.
+  [[nodiscard]] const streams::topology& application() const { return app_; }
+  // Workers of one application must have the same statement, apart from its spaces.
+  void record_statement(std::string_view text);
+  // The worker of an INSERT publishes the description of the results, records the columns, and ends when one of the
+  // `sources` gets another description.
+  void tag_descriptions(const std::vector<client::topic_info>& sources, const std::string& target,
+                        const std::set<std::string>& read_columns);
+  std::vector<std::string> take_warnings(bool at_end);
 
   // On its way to a repartition or to the target. No value is a tombstone.
   struct item {
@@ -24,11 +41,17 @@ public:
     std::string join_key; // not stored
     std::optional<std::string> record_key;
     sql::source_row row;
+
+    static side_row decode(std::string_view bytes);
   };
   struct stored_group {
     sql::group totals;
     bool is_visible = false;  // it satisfies HAVING
     bool was_visible = false; // before its last record; not stored
+
+    // docs/internals/formats/streams.md has the bytes of both.
+    [[nodiscard]] std::string encode() const;
+    static stored_group decode(std::string_view bytes);
   };
   // The outcome of one input record.
   template <class Item>
@@ -36,10 +59,34 @@ public:
     int64_t time = 0;
     std::vector<Item> items = {};
     bool is_unmatched = false;
+    std::string drop_reason = {};
   };
+
+  // Its record, or its tombstone if it was visible. Throws streams::task_failure.
+  [[nodiscard]] std::vector<item> result_of(const stored_group& state, sql::window_bounds window) const;
 
 private:
   using items = streams::stream<streams::unkeyed, item>;
+
+  template <class Work>
+  static auto stopping_worker(Work work) {
+    try {
+      return work();
+    } catch (const sql::query_failure& failure) {
+      throw streams::task_failure{failure.why};
+    }
+  }
+  // Both throw sql::data_error.
+  static void check_group_key(const std::string& key);
+  [[nodiscard]] std::string value_of(sql::values result) const;
+
+  // Holds a record of an input back until the joined tables and its schemas are there.
+  [[nodiscard]] std::function<bool(const client::received&)> gate_of(size_t source);
+  [[nodiscard]] std::unique_lock<std::mutex> lock_tables() const {
+    return tables_ != nullptr ? tables_->lock() : std::unique_lock<std::mutex>{};
+  }
+  [[nodiscard]] std::string with_key_decoding(const std::string& definition) const;
+  void tag_totals();
 
   items read_first_source();
   bool awaits_row(const client::received& record);
@@ -52,8 +99,14 @@ private:
   [[nodiscard]] item pack(sql::values made) const;
   items aggregate(const items& inputs);
   void add_to(stored_group& state, const item& input);
-  [[nodiscard]] std::vector<item> result_of(const stored_group& state, sql::window_bounds window) const;
 
+  const sql::plan& plan_;
+  followed_tables* tables_;
+  stream_schemas& schemas_;
+  std::vector<sql::row_reader> readers_; // of the sources that are inputs of the application
+  sql::row_mapper mapper_;
+  sql::source_row row_; // the last that was read
+  streams::topology app_;
   std::chrono::milliseconds grace_;
   sql::row_reader trial_reader_; // for records at the gate, which the first source's warnings must not count
   sql::values group_input_;

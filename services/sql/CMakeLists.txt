@@ -78,7 +78,6 @@ pessoa_library(pessoa_sql
     planner/comma_joins.cpp
     planner/group_aliases.cpp
     evaluator/retractable_aggregate.cpp
-    execution/retractable_group.cpp
     evaluator/format_functions.cpp
     evaluator/json_operators.cpp
     evaluator/number_format.cpp

@@ -28,7 +28,8 @@ result<client::group_description> fetch_group(const client::admin& admin, const 
   return group;
 }
 
-void add_lag(const client::topic_description& input, const client::group_description& group,
+// The worker that has a view's task reads all partitions.
+void add_lag(const client::topic_description& input, const client::group_description& group, bool is_view,
              stage_description& stage) {
   for (const auto& each : input.partitions) {
     const client::topic_partition at{input.topic.name, each.partition.index};
@@ -41,7 +42,7 @@ void add_lag(const client::topic_description& input, const client::group_descrip
     if (task.lag) *task.lag += std::max<int64_t>(0, each.high_watermark - position);
     if (task.lag && stored != group.offsets.end()) *task.lag += backlog_in(stored->metadata);
     for (const auto& member : group.members)
-      if (std::ranges::find(member.assignment, at) != member.assignment.end()) {
+      if (is_view ? !member.assignment.empty() : std::ranges::contains(member.assignment, at)) {
         task.owner = member.id;
         task.host = member.host;
       }
@@ -91,7 +92,7 @@ result<application_description> describe(const client::cluster& cluster, const s
     for (const auto& topic : inputs) {
       const auto input = admin.describe_topic(topic);
       if (!input && input.error().code != ec::unknown_topic) return input.error();
-      if (input) add_lag(*input, group, stage);
+      if (input) add_lag(*input, group, recorded.is_view(), stage);
     }
   }
   for (const auto& [name, each] : recorded.names)

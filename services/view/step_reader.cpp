@@ -215,6 +215,14 @@ routine<void> step_reader::check_inputs() {
   co_return result<void>{};
 }
 
+std::vector<client::group_position> step_reader::positions() const {
+  std::vector<client::group_position> out;
+  out.reserve(partitions_.size());
+  for (const auto& each : partitions_)
+    out.push_back({each.reader.at(), each.id, each.position()});
+  return out;
+}
+
 int64_t step_reader::lag() const {
   int64_t out = 0;
   for (const auto& each : partitions_)

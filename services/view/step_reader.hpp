@@ -42,19 +42,22 @@ public:
   // Why the present step cannot end; empty if it can.
   [[nodiscard]] const std::string& awaited() const { return awaited_; }
   [[nodiscard]] uint64_t records_read() const { return records_read_; }
+  // Of each partition, in a fixed order: the records below it have been passed on.
+  [[nodiscard]] std::vector<client::group_position> positions() const;
   // In offsets.
   [[nodiscard]] int64_t lag() const;
 
 private:
   struct partition {
     partition(client::cluster_access& cluster, size_t of, const client::known_topic& topic, int32_t index)
-        : input(of), reader(cluster, {topic.info.name, index}, topic.id) {}
+        : input(of), id(topic.id), reader(cluster, {topic.info.name, index}, topic.id) {}
 
     // The records below it have been passed on.
     [[nodiscard]] int64_t position() const { return holds_records() ? held[next].offset : fetched_end; }
     [[nodiscard]] bool holds_records() const { return next < held.size(); }
 
     size_t input;
+    topic_id id;
     client::partition_reader reader;
     client::records held = {};
     size_t next = 0;

@@ -39,9 +39,10 @@ result<void> check_keeps_rows(const client::topic_info& input) {
   return client::with_remedy(
       ec::invalid_config,
       joined("retention deletes old records of topic ", input.name, ", which a view would go on counting"),
-      command_for("topic alter", input.name,
-                  is_compacted(input) ? "-c cleanup.policy=compact"
-                                      : "-c retention.ms=-1 -c retention.bytes=-1"));
+      is_compacted(input)
+          ? command_for("topic alter", input.name, "-c cleanup.policy=compact")
+          : joined(command_for("topic alter", input.name, "-c retention.ms=-1 -c retention.bytes=-1"),
+                   "; or, to take each record once as it comes, begin FROM with this topic, and use no nested form"));
 }
 
 // Replaced versions of its rows may still have a column that was renamed or dropped. An owner's rows have no others than those

@@ -40,6 +40,9 @@ public:
   // The same once records have come. After `patience` only the clock moves.
   routine<void> follow(duration patience);
 
+  // For a step that waits long. follow() does it by itself.
+  void purge_if_due();
+
   // Passes on the changes of the steps so far, each key once and in their order, until `visit` returns false. True: none is
   // left. Requires: no step in between.
   using change_visitor = std::function<bool(std::string_view key, std::optional<std::string_view> value)>;
@@ -63,7 +66,6 @@ private:
   routine<void> read_step();
   result<void> end_step();
   result<void> check_names();
-  void purge_if_due();
 
   client::cluster_access& cluster_;
   const view_setup& setup_;

@@ -52,6 +52,7 @@ result<bool> view_driver::advance() {
 }
 
 void view_driver::drop_cache() {
+  formerly_read_ = records_read();
   step_.reset();
   cache_.reset();
 }
@@ -68,6 +69,7 @@ result<bool> view_driver::work_on_step() {
                                                           : cache_->follow(clock_interval));
   if (!work_on(*step_)) {
     explain_wait();
+    if (!cache_->reader().awaited().empty()) cache_->purge_if_due();
     return false;
   }
   const auto stepped = step_->take();

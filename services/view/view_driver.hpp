@@ -30,6 +30,10 @@ public:
 
   // Null before the first advance(), and after an error.
   [[nodiscard]] view_cache* cache() { return cache_.get(); }
+  // By all its caches.
+  [[nodiscard]] uint64_t records_read() const {
+    return formerly_read_ + (cache_ ? cache_->reader().records_read() : 0);
+  }
   [[nodiscard]] client::cluster_access& cluster() { return cluster_; }
   [[nodiscard]] const view_setup& setup() const { return setup_; }
 
@@ -45,6 +49,7 @@ private:
   std::optional<routine<void>> step_;
   bool needs_whole_step_ = true;
   int64_t earliest_micros_ = 0;
+  uint64_t formerly_read_ = 0;
   std::optional<instant> explain_at_; // while a step waits for a cut
 };
 

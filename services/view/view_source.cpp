@@ -1,9 +1,15 @@
 #include "services/view/view_source.hpp"
 
+#include "client/worker/remedy.hpp"
 #include "schema/base/crc32c.hpp"
 #include "services/connect/runtime/describing_source.hpp"
 #include "services/connect/runtime/obstructed_source.hpp"
+#include "services/connect/runtime/reading_source.hpp"
+#include "services/streams/status/count_series.hpp"
+#include "services/streams/worker/topology_record.hpp"
+#include "services/view/bad_row_log.hpp"
 #include "services/view/reconciliation.hpp"
+#include "services/view/view_reports.hpp"
 
 #include <charconv>
 
@@ -12,6 +18,8 @@ namespace pessoa::view {
 namespace {
 
 constexpr const char* time_key = "time";
+// A step without results costs a transaction only so often.
+constexpr duration offsets_interval = std::chrono::milliseconds{200};
 
 // The statement's errors need a person, whatever their code.
 client::error as_task_error(const client::error& why) {
@@ -23,7 +31,7 @@ client::error as_task_error(const client::error& why) {
 // open -> claim the output -> step -> read the output -> write the difference -> step, write the changes, step, ...
 class view_source final : public connect::source,
                           public connect::describing_source,
-                          public connect::obstructed_source {
+                          public connect::obstructed_source, public connect::reading_source {
 public:
   view_source(stored_view view, std::shared_ptr<view_driver> driver)
       : view_(std::move(view)), driver_(std::move(driver)) {}
@@ -37,6 +45,7 @@ public:
     if (const auto time = committed.find(time_key); time != committed.end())
       std::from_chars(std::to_address(time->second.begin()), std::to_address(time->second.end()),
                       published_micros);
+    bad_rows_ = bad_row_log{committed};
     // The newest cut is never older than one that a former task has published.
     driver_->renew(published_micros);
     return {};
@@ -58,6 +67,7 @@ public:
 
   connect::topic_descriptions take_descriptions() override { return std::exchange(descriptions_, {}); }
   [[nodiscard]] std::optional<client::error> obstacle() const override { return obstacle_; }
+  std::vector<client::group_position> take_offsets() override { return std::exchange(offsets_, {}); }
 
 private:
   struct comparison {
@@ -80,7 +90,31 @@ private:
     });
     is_publishing_ = !batch.caught_up;
     if (!batch.records.empty()) batch.positions[time_key] = std::to_string(cache.time_micros());
+    if (batch.caught_up) note_offsets(cache, !batch.positions.empty());
     return {};
+  }
+
+  // Those that have changed. Each has the counts, as the offsets of a stream application's task do.
+  void note_offsets(view_cache& cache, bool has_changes) {
+    const auto now = driver_->cluster().now();
+    if (!has_changes && now < offsets_due_) return;
+    std::string metadata;
+    if (bad_rows_.counts() != streams::problem_counts{})
+      streams::count_series{streams::view_name, bad_rows_.counts()}.append_to(metadata);
+    const bool has_new_counts = std::exchange(metadata_, metadata) != metadata;
+    for (auto& each : cache.reader().positions()) {
+      const auto [at, is_new] = committed_.try_emplace(each.at);
+      if (std::exchange(at->second, each.offset) == each.offset && !is_new && !has_new_counts) continue;
+      each.metadata = metadata;
+      offsets_.push_back(std::move(each));
+      offsets_due_ = now + offsets_interval;
+    }
+  }
+
+  [[nodiscard]] std::optional<client::error> find_stall() const {
+    const auto& awaited = driver_->cluster().lasting_trouble();
+    if (awaited.empty()) return std::nullopt;
+    return client::with_remedy(ec::timed_out, "the input cannot be read: " + awaited, "pessoa cluster health");
   }
 
   result<void> take_step(connect::source_batch& batch) {
@@ -90,11 +124,17 @@ private:
     const auto stepped = driver_->advance();
     if (!stepped) return as_task_error(stepped.error());
     auto& cache = *driver_->cache();
-    batch.gauges = {{"lag", cache.reader().lag()}, {"bad_rows", std::ssize(cache.failures())}};
-    if (!*stepped) return {};
+    batch.gauges = {{lag_gauge, cache.reader().lag()},
+                    {records_read_gauge, static_cast<int64_t>(driver_->records_read())}};
+    if (!*stepped) {
+      if (!cache.is_held()) obstacle_ = find_stall();
+      return {};
+    }
     obstacle_ = cache.is_held() ? std::optional{describe_hold(cache)} : std::nullopt;
     if (obstacle_) return {};
-    report_bad_rows(cache, batch);
+    bad_rows_.report(cache.failures(), view_.output.name, batch);
+    batch.gauges[missing_rows_gauge] = static_cast<int64_t>(bad_rows_.counts().missing_rows);
+    batch.gauges[missing_results_gauge] = static_cast<int64_t>(bad_rows_.counts().missing_results);
     is_publishing_ = watching_.has_value();
     if (is_publishing_) return {};
     cache.reader().pause();
@@ -116,15 +156,6 @@ private:
     return {};
   }
 
-  // Each once, for as long as it stays bad.
-  void report_bad_rows(const view_cache& cache, connect::source_batch& batch) {
-    std::erase_if(reported_, [&cache](const auto& each) { return !cache.failures().contains(each); });
-    for (const auto& [failure, weight] : cache.failures())
-      if (reported_.insert(failure).second)
-        batch.add(
-            {.topic = view_.output.name, .record = {}, .refusal = failure.subject + ": " + failure.reason});
-  }
-
   stored_view view_;
   std::shared_ptr<view_driver> driver_;
   bool has_claimed_ = false, is_publishing_ = false;
@@ -132,7 +163,11 @@ private:
   std::optional<routine<void>> watching_; // once the output is compared
   connect::topic_descriptions descriptions_;
   std::optional<client::error> obstacle_;
-  std::set<sql::row_failure> reported_;
+  bad_row_log bad_rows_;
+  std::vector<client::group_position> offsets_;
+  std::map<client::topic_partition, int64_t> committed_;
+  std::string metadata_; // of those
+  instant offsets_due_{};
 };
 
 } // namespace
@@ -141,11 +176,12 @@ connect::definition define_view(const stored_view& view, const std::shared_ptr<v
   connect::definition out{
       .name = view.name,
       .type = std::string{connect::view_type},
-      .digest = {{"statement", crc32c(as_bytes(view.statement))},
+      .digest = {{"statement", crc32c(as_bytes(view.recorded_statement))},
                  {"on_bad_record", static_cast<uint32_t>(view.on_bad_row)}},
       .make_source = [view, driver] { return std::make_unique<view_source>(view, driver); },
       .on_bad_record = view.on_bad_row,
       .replicas = view.output.replicas};
+  out.make_reports = std::bind_front(make_view_reports, view);
   out.stand_by = [driver]() -> result<bool> {
     if (auto* cache = driver->cache()) cache->drop_changes();
     const auto stepped = driver->advance();

@@ -147,7 +147,7 @@ std::vector<std::shared_ptr<const connect::definition>> memory_systems::definiti
               definition{.name = "repeats",
                          .type = "sink plain",
                          .make_sink = plain,
-                         .topics = {entries_topic, connect::dead_letter_topic_of("once")}})};
+                         .topics = {entries_topic, connect::definition{"once"}.dead_letter_topic()}})};
 }
 
 std::optional<std::string> memory_systems::missing() const {

@@ -31,7 +31,7 @@ SEES: dict[str, set[str]] = {
     "services/mirror": PROGRAM | {"services/registry", "services/reports", "services/backup", "kafka"},
     "services/query": PROGRAM | {"services/streams", "services/sql", "services/registry", "services/reports", "services/schemas"},
     "services/connect": PROGRAM | {"services/sql", "services/registry", "services/reports", "services/schemas", "services/expressions"},
-    "services/view": {"schema", "persistence", "client", "services/sql", "services/query", "services/connect"},
+    "services/view": {"schema", "persistence", "client", "services/sql", "services/query", "services/connect", "services/streams"},
     "services/lake": PROGRAM | {"services/registry", "services/connect"},
     "tools/connect": {"services/connect", "services/lake"},
     "tools/console": PROGRAM | {"node", "services/streams", "services/sql", "services/registry", "services/reports", "services/schemas",

@@ -65,7 +65,7 @@ public:
   checker(const config_file& config, const client::cluster* cluster) : config_(config), cluster_(cluster) {
     for (const auto& each : config.connectors)
       if (each->on_bad_record == bad_record_policy::dead_letter)
-        writers_[dead_letter_topic_of(each->name)] = {each->name};
+        writers_[each->dead_letter_topic()] = {each->name};
   }
 
   // False for a problem.

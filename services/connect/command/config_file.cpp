@@ -162,7 +162,7 @@ result<definition> define(settings given, const std::string& section, const regi
     if (out.is_staged) std::ranges::replace(name, '*', '_');
     if (const auto valid = check_topic_name(name); !valid)
       given.refuse("topics", "has a wrong name: " + valid.error().message);
-    if (topic == state_topic_of(out.name) || topic == dead_letter_topic_of(out.name))
+    if (topic == state_topic_of(out.name) || topic == out.dead_letter_topic())
       given.refuse("topics", "has a topic that this connector writes");
   }
   out.replicas = optional_count(given, "replicas", 100);

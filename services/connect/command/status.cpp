@@ -179,9 +179,7 @@ result<std::vector<connector_status>> read_statuses(const client::cluster& clust
       status.text += printable(joined("its topic ", topic,
                                       " does not exist; create it, or take it out of the sink's topics"))
                      + '\n';
-    if (workers == 0 && found->state.type == view_type)
-      status.text += "no worker runs it; start one with 'pessoa sql' and its INSERT\n";
-    else if (workers == 0 && (rows.empty() || rows.front().task != setup_task))
+    if (workers == 0 && (rows.empty() || rows.front().task != setup_task))
       status.text += joined("no worker runs it; start one with 'pessoa connect run FILE', where FILE has [",
                             found->source_tasks > 0 ? "source." : "sink.", name,
                             "], or the service with 'systemctl start pessoa-connect'\n");

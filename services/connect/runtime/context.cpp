@@ -14,7 +14,7 @@ void context::count(const record_counts& stored) {
   if (stored.bad == 0 || (bad_logged_at && cluster.now() - *bad_logged_at < std::chrono::minutes{1})) return;
   bad_logged_at = cluster.now();
   const bool keeps = of().on_bad_record == bad_record_policy::dead_letter;
-  options.log(joined("bad records ", keeps ? "sent to " + dead_letter_topic_of(of().name) : "skipped", ": ",
+  options.log(joined("bad records ", keeps ? "sent to " + of().dead_letter_topic() : "skipped", ": ",
                      sums.bad, " so far, the last at ", stored.last_bad));
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "schema/base/shell_word.hpp"
+#include "schema/ownership_offsets.hpp"
 #include "services/connect/runtime/record_selection.hpp"
 
 namespace pessoa::connect {
@@ -19,6 +20,12 @@ using repeat_filter =
 using repeat_filter_maker = std::function<repeat_filter(const client::cluster&)>;
 
 inline constexpr std::string_view view_type = "source view";
+
+// Also the name of its group.
+inline std::string state_topic_of(const std::string& connector) { return "connect." + connector; }
+
+struct context;
+class worker_reports;
 
 struct definition {
   std::string name;
@@ -43,18 +50,19 @@ struct definition {
   // Of a view: works on its cache while the worker has no task. True: that has caught up. Runs on the connector's thread.
   // Error also: invalid_record, if it has caught up, but a bad row holds its results back.
   std::function<result<bool>()> stand_by = {};
+  // Of a view. Its object takes the place of the statuses in the state topic.
+  std::function<std::unique_ptr<worker_reports>(context&)> make_reports = {};
 
   [[nodiscard]] bool is_source() const { return make_source != nullptr; }
   // A source that compares its results with its topic at each opening, and so mends whatever that has lost.
   [[nodiscard]] bool is_view() const { return type == view_type; }
   [[nodiscard]] std::string as_owner() const { return (is_view() ? "query " : "source ") + name; }
+  // A view has the names of a stream application.
+  [[nodiscard]] std::string group() const { return is_view() ? name : state_topic_of(name); }
+  [[nodiscard]] std::string state_topic() const { return group().append(is_view() ? view_state_suffix : ""); }
+  [[nodiscard]] std::string dead_letter_topic() const { return group() + ".dead"; }
 };
 
-// Also the name of its group.
-inline std::string state_topic_of(const std::string& connector) { return "connect." + connector; }
-inline std::string dead_letter_topic_of(const std::string& connector) {
-  return state_topic_of(connector) + ".dead";
-}
 inline std::string reset_command(const std::string& connector) {
   return command_for("connect reset FILE", connector, "--yes");
 }

@@ -22,12 +22,12 @@ client::new_topic own_topic(std::string name, int32_t partitions, const definiti
 }
 
 client::new_topic state_topic_for(const definition& of) {
-  return own_topic(state_topic_of(of.name), of.tasks, of,
+  return own_topic(of.state_topic(), of.tasks, of,
                    {{"cleanup.policy", "compact"}, {"segment.bytes", std::to_string(4 << 20)}});
 }
 
 client::new_topic dead_letter_topic_for(const definition& of) {
-  return own_topic(dead_letter_topic_of(of.name), 1, of,
+  return own_topic(of.dead_letter_topic(), 1, of,
                    {{"retention.ms", "-1"}, {"max.message.bytes", std::to_string(record_bytes_max)}});
 }
 

@@ -885,7 +885,7 @@ routine<void> sink_runner::set_aside(session& at, size_t first, size_t last) {
       letters.push_back(context::dead_letter(std::move(letter), describe(entry.record->offset), bad->second));
     }
   }
-  PESSOA_AWAIT_CHECK(context_.writer.write(dead_letter_topic_of(context_.of().name), std::move(letters)));
+  PESSOA_AWAIT_CHECK(context_.writer.write(context_.of().dead_letter_topic(), std::move(letters)));
   if (steps_ && dead_letters_.size() < dead_letters_remembered) dead_letters_.insert_range(origins);
   co_return result<void>{};
 }

@@ -9,6 +9,7 @@
 #include "services/connect/runtime/obstructed_source.hpp"
 #include "services/connect/runtime/output_claims.hpp"
 #include "services/connect/runtime/output_watch.hpp"
+#include "services/connect/runtime/reading_source.hpp"
 #include "services/connect/runtime/restored_topics.hpp"
 #include "services/connect/runtime/row_index.hpp"
 #include "services/connect/runtime/setup.hpp"
@@ -149,6 +150,7 @@ struct source_runner::session {
   bool has_new_ids = false;
   std::optional<instant> commit_due;
   position_changes positions;
+  std::map<client::topic_partition, client::group_position> input_offsets;
   record_counts counts;
   size_t bytes = 0;
 
@@ -360,6 +362,7 @@ pending<source_runner::read_batch> source_runner::read(const session& at) {
       out.descriptions = describing->take_descriptions();
     if (const auto* obstructed = dynamic_cast<obstructed_source*>(from->get()))
       out.obstacle = obstructed->obstacle();
+    if (auto* reading = dynamic_cast<reading_source*>(from->get())) out.offsets = reading->take_offsets();
     if (of->selection) {
       PESSOA_TRY(out.filtered,
                  select_batch(*of, (*from)->takes_snapshots(), out.descriptions, out.batch, now.value()));
@@ -394,7 +397,8 @@ routine<void> source_runner::take(session& at, read_batch& read) {
   for (size_t i = 0; at.index && i < batch.records.size(); ++i)
     at.index->compare(batch.records[i]);
   std::erase_if(batch.records, [](const source_record& each) { return each.only_marks; });
-  if (batch.records.empty() && batch.positions.empty() && at.positions.empty()) co_return result<void>{};
+  if (batch.records.empty() && batch.positions.empty() && at.positions.empty() && read.offsets.empty())
+    co_return result<void>{};
   PESSOA_AWAIT_CHECK(begin(at));
   PESSOA_AWAIT(const auto appended, append_all(at, batch));
   if (!appended) {
@@ -404,6 +408,8 @@ routine<void> source_runner::take(session& at, read_batch& read) {
   }
   for (auto& [key, value] : batch.positions)
     at.positions.insert_or_assign(key, std::move(value));
+  for (const auto& each : read.offsets)
+    at.input_offsets.insert_or_assign(each.at, each);
   at.counts.filtered += read.filtered;
   at.bytes += batch.bytes;
   co_return result<void>{};
@@ -608,7 +614,7 @@ result<bool> source_runner::append(session& at, const source_batch& batch, const
   if (policy == bad_record_policy::dead_letter) {
     const auto letter = context::dead_letter(next.record, origin, reason);
     PESSOA_TRY(const bool taken,
-               at.writer.append(dead_letter_topic_of(context_.of().name), borrow(letter, headers_)));
+               at.writer.append(context_.of().dead_letter_topic(), borrow(letter, headers_)));
     if (!taken) return false;
   }
   ++at.counts.bad;
@@ -639,7 +645,10 @@ routine<void> source_runner::commit(session& at) {
   }
   auto offsets = ownership(*at.end);
   at.cuts.add_offsets(at.is_whole(), offsets.positions);
+  for (auto& [partition, offset] : std::exchange(at.input_offsets, {}))
+    offsets.positions.push_back(std::move(offset));
   PESSOA_AWAIT_CHECK(at.writer.commit(offsets));
+  ++context_.totals.commits;
   // A cut alone is written also by a source that then fails again.
   if (is_open_ && !at.obstacle && (at.bytes > 0 || !at.positions.empty())) attempts_.succeeded();
   confirm(at, std::exchange(at.positions, {}));
@@ -660,7 +669,7 @@ void source_runner::confirm(const session& at, position_changes stored) {
 // The coordinator takes the offset only from the member that has the partition.
 client::transaction_offsets source_runner::ownership(int64_t offset) const {
   const auto& topic = context_.state_topic;
-  return {topic.info.name, context_.group.member_id(), {{{topic.info.name, number_}, topic.id, offset}}};
+  return {context_.of().group(), context_.group.member_id(), {{{topic.info.name, number_}, topic.id, offset}}};
 }
 
 } // namespace pessoa::connect

@@ -20,6 +20,7 @@ private:
     std::map<std::string, int32_t> key_ids; // by topic: see record_conversion::prepare_output()
     topic_descriptions descriptions;
     std::optional<error> obstacle;
+    std::vector<client::group_position> offsets;
   };
 
   routine<void> serve() override;

@@ -22,7 +22,7 @@ constexpr duration stop_time_max = 10s, status_pause = 250ms, source_status_inte
 
 client::client_config config_for_connector(const worker_options& options) {
   auto config = options.client;
-  config.group = state_topic_of(options.of->name);
+  config.group = options.of->group();
   config.read_committed = true;
   config.reset = client::offset_reset::none;
   config.fetch_ahead_bytes_max = options.memory_bytes / 8;
@@ -53,7 +53,8 @@ task_status status_of(const task& running) {
 worker::worker(const std::shared_ptr<client::engine>& core, call_queue& calls, const worker_options& options)
     : cluster_(core, config_for_connector(options)),
       group_(core, std::make_shared<client::group_engine>(core, cluster_.config(), cluster_.waker())),
-      context_{options, cluster_, *group_.shared(), calls}, setup_(context_, "setup"), life_(live()),
+      context_{options, cluster_, *group_.shared(), calls}, setup_(context_, "setup"),
+      reports_(options.of->make_reports ? options.of->make_reports(context_) : nullptr), life_(live()),
       publishing_(keep_publishing()) {
   if (options.of->is_source()) return;
   sink_->destination = options.of->make_sink();
@@ -73,7 +74,7 @@ std::optional<result<void>> worker::step() {
   if (cluster_.closed()) fail({ec::shutting_down, "the cluster's connection was closed"});
   const bool gives_up = stop_by_ && (!joined_ || cluster_.closed() || cluster_.now() >= *stop_by_);
   if (!gives_up && !life_.poll()) {
-    publishing_.poll();
+    report();
     return std::nullopt;
   }
   if (gives_up && !tasks_.empty())
@@ -96,11 +97,12 @@ void worker::fail(const error& why) {
 
 routine<void> worker::live() {
   if (context_.of().stand_by) PESSOA_AWAIT_CHECK(catch_up());
+  if (reports_) PESSOA_AWAIT_CHECK(reports_->prepare());
   PESSOA_AWAIT_CHECK(set_up());
   // A bundle is assigned without offsets, and so without a wait for the former owner's open transaction.
   if (!placement_)
     cluster_.core()->loop().post([group = group_.shared(), of = context_.options.of] {
-      of->is_source() || of->is_staged ? group->subscribe_bundles({{state_topic_of(of->name)}})
+      of->is_source() || of->is_staged ? group->subscribe_bundles({{of->state_topic()}})
                                        : group->subscribe(of->topics);
     });
   joined_ = true;
@@ -120,6 +122,7 @@ routine<void> worker::live() {
     if (const auto trouble = cluster_.take_trouble()) context_.options.log("waiting: " + *trouble);
     PESSOA_AWAIT_CHECK(cluster_.yield());
   }
+  if (reports_) PESSOA_AWAIT_CHECK(reports_->finish(failure_));
   // If this fails, the session's end frees the tasks.
   PESSOA_AWAIT([[maybe_unused]] const auto left,
                cluster_.call<bool>([group = group_.shared()](client::engine&) { return group->leave({}); }));
@@ -429,6 +432,15 @@ routine<bool> worker::all_caught_up() {
 }
 
 // -- status ---
+
+void worker::report() {
+  if (!reports_) {
+    publishing_.poll();
+    return;
+  }
+  const auto& progress = tasks_.empty() ? setup_ : tasks_.begin()->second->progress();
+  if (const auto verdict = reports_->poll(progress, !tasks_.empty()); !verdict && !stop_by_) fail(verdict.error());
+}
 
 routine<void> worker::keep_publishing() {
   for (;;) {

@@ -7,6 +7,7 @@
 #include "client/rpc/table_passes.hpp"
 #include "services/connect/runtime/cut_placement.hpp"
 #include "services/connect/runtime/sink_runner.hpp"
+#include "services/connect/runtime/worker_reports.hpp"
 
 namespace pessoa::connect {
 
@@ -28,6 +29,7 @@ public:
 
   [[nodiscard]] std::function<void()> waker() const { return cluster_.waker(); }
   [[nodiscard]] metrics current_metrics() const;
+  [[nodiscard]] bool has_joined() const { return joined_; }
 
 private:
   struct published {
@@ -52,6 +54,7 @@ private:
   routine<bool> all_caught_up();
   routine<bool> move_outdated_ends();
   routine<bool> has_owner_committed();
+  void report();
   routine<void> keep_publishing();
   routine<void> publish();
 
@@ -59,6 +62,7 @@ private:
   client::attached<client::group_engine> group_;
   context context_;
   attempts setup_;
+  std::unique_ptr<worker_reports> reports_; // may be null
   std::shared_ptr<sink_share> sink_ = std::make_shared<sink_share>();
   std::vector<client::table_pass> passes_;   // with -e: over the inputs that may still lack keys
   std::deque<client::group_change> changes_; // the first waits for the tasks that it closes

@@ -62,10 +62,10 @@ aggregate::function aggregate::function_of(const std::string& name) {
   return functions[std::ranges::find(aggregate_names, name) - std::begin(aggregate_names)];
 }
 
-aggregate::aggregate(const syntax& node, const expression_compiler& compiler, bool has_integer_sums)
+aggregate::aggregate(const syntax& node, const expression_compiler& compiler)
     : function_(function_of(node.name)),
       is_distinct_(node.is_distinct && function_ != function::min && function_ != function::max),
-      keeps_inputs_(keeps_all_inputs(node)), orders_composites_(compiler.rules() >= rule_set::fourth),
+      keeps_inputs_(keeps_all_inputs(node)),
       zone_(compiler.zone()) {
   const auto count = node.argument_count();
   if (function_ == function::text && count != 2)
@@ -78,7 +78,7 @@ aggregate::aggregate(const syntax& node, const expression_compiler& compiler, bo
   if (function_ == function::text) compile_text(node, compiler);
   if (function_ == function::any) integer_bits_ = argument_.integer_bits;
   if (function_ <= function::max && function_ != function::count)
-    compile_total(node, compiler, has_integer_sums);
+    compile_total(node, compiler);
   if (argument_.of == type::literal) argument_.of = type::text;
   if (function_ >= function::list) compile_order(node, compiler);
   if (function_ == function::list) compile_list(node, compiler);
@@ -87,7 +87,7 @@ aggregate::aggregate(const syntax& node, const expression_compiler& compiler, bo
 }
 
 void aggregate::compile_text(const syntax& node, const expression_compiler& compiler) {
-  if (is_bytes(argument_, compiler)) {
+  if (is_bytes(argument_)) {
     joined_type_ = argument_.described;
     separator_ = raw_bytes_beside(compiler.compile(node.arguments[1]), argument_, compiler);
     argument_ = make_raw_bytes(std::move(argument_), compiler);
@@ -124,8 +124,7 @@ void aggregate::compile_order(const syntax& node, const expression_compiler& com
     input_order_.add(argument_, {}, zone_);
 }
 
-void aggregate::compile_total(const syntax& node, const expression_compiler& compiler,
-                              bool has_integer_sums) {
+void aggregate::compile_total(const syntax& node, const expression_compiler& compiler) {
   const auto bits = integer_bits_of(argument_);
   if (function_ == function::min || function_ == function::max) {
     order_ = order_of(argument_, zone_);
@@ -136,7 +135,7 @@ void aggregate::compile_total(const syntax& node, const expression_compiler& com
     if (function_ == function::sum && argument_.of != type::bigint && bits > 0 && bits <= 32)
       integer_bits_ = 64;
   }
-  sums_integers_ = has_integer_sums && function_ == function::sum && argument_.of == type::bigint
+  sums_integers_ = function_ == function::sum && argument_.of == type::bigint
                    && is_small_integer(node.arguments[0]);
   if ((function_ == function::sum || function_ == function::avg) && argument_.of != type::interval)
     argument_ = compiler.coerce(std::move(argument_), type::numeric);
@@ -214,7 +213,7 @@ bool aggregate::is_better(const value& candidate, const value& best) const {
 
 value aggregate::sort_key_of(const value& member) const {
   if (order_) return order_->sort_key(member);
-  return orders_composites_ ? sort_key_by_value(member, zone_) : sort_key(member, zone_);
+  return sort_key_by_value(member, zone_);
 }
 
 value aggregate::result_of_inputs(const accumulator& state) const {

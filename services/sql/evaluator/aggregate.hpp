@@ -29,8 +29,8 @@ bool keeps_all_inputs(const syntax& call);
 
 class aggregate {
 public:
-  // Requires: is_aggregate(node). Without `has_integer_sums`, every sum of numbers is numeric. Throws refusal.
-  aggregate(const syntax& node, const expression_compiler& compiler, bool has_integer_sums);
+  // Requires: is_aggregate(node). Throws refusal.
+  aggregate(const syntax& node, const expression_compiler& compiler);
 
   // NULL if the row does not count.
   [[nodiscard]] value input_of(const row& in) const;
@@ -55,7 +55,7 @@ private:
   enum class function : uint8_t { count, sum, avg, min, max, any, list, text };
 
   static function function_of(const std::string& name);
-  void compile_total(const syntax& node, const expression_compiler& compiler, bool has_integer_sums);
+  void compile_total(const syntax& node, const expression_compiler& compiler);
   void compile_list(const syntax& node, const expression_compiler& compiler);
   void compile_text(const syntax& node, const expression_compiler& compiler);
   void compile_order(const syntax& node, const expression_compiler& compiler);
@@ -74,7 +74,7 @@ private:
   [[nodiscard]] value sort_key_of(const value& member) const;
 
   function function_;
-  bool is_distinct_, keeps_inputs_, orders_composites_, sums_integers_ = false;
+  bool is_distinct_, keeps_inputs_, sums_integers_ = false;
   expression argument_;
   std::optional<expression> filter_, separator_;
   sort_keys input_order_;

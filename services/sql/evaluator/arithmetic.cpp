@@ -158,7 +158,7 @@ std::optional<expression> compile_on_wall_clock(char sign, const signature& form
                                                 const expression_compiler& compiler) {
   const size_t time_at = form.left == type::timestamp ? 0 : 1;
   const auto time = wall_clock_of(arguments[time_at]);
-  if (!time || compiler.rules() < rule_set::third) return std::nullopt;
+  if (!time) return std::nullopt;
   if (form.apply == subtract_times) {
     const auto earlier = wall_clock_of(arguments[1]);
     if (!earlier) return std::nullopt;

@@ -111,7 +111,7 @@ expression compile_cast(const syntax& node, expressions arguments, const express
     return limits && !is_null(out) ? (*limits)(std::get<decimal>(out)) : out;
   });
   if (target.of == type::bigint) cast.integer_bits = target.max > INT32_MAX ? 64 : 32;
-  return target.of == type::text ? with_parts_of(arguments, std::move(cast), compiler) : cast;
+  return target.of == type::text ? with_parts_of(arguments, std::move(cast)) : cast;
 }
 
 } // namespace pessoa::sql

@@ -121,7 +121,7 @@ std::optional<value> read_composite_constant(const value& constant, const types:
 std::optional<composite_comparison> composite_comparison::find(const expression& left,
                                                                const expression& right,
                                                                const expression_compiler& compiler) {
-  if (compiler.rules() < rule_set::fourth || (left.of != type::member && right.of != type::member))
+  if (left.of != type::member && right.of != type::member)
     return std::nullopt;
   const auto operand_of = [&compiler](const expression& own,
                                       const expression& other) -> std::optional<operand> {
@@ -157,7 +157,7 @@ void composite_comparison::make_keys(expression& left, expression& right) const 
 }
 
 expression with_composite_keys(expression of, const expression_compiler& compiler) {
-  if (compiler.rules() < rule_set::fourth || !may_be_json_tree(of)) return of;
+  if (!may_be_json_tree(of)) return of;
   of.evaluate = [read = std::move(of.evaluate), type = of.described ? of.described : json_type(),
                  zone = compiler.zone()](const row& in) {
     auto cell = read(in);

@@ -1,7 +1,7 @@
 // Compares objects and arrays by value, as PostgreSQL compares jsonb and arrays: neither the order of members nor the
 // spelling of a number counts, and described parts compare by their types.
 //
-// Functions throw data_error. Under rules before the fourth, such values compare by their text.
+// Functions throw data_error.
 #pragma once
 
 #include "services/sql/evaluator/expression.hpp"

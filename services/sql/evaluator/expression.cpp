@@ -163,7 +163,7 @@ void expression_compiler::count_constant(const expression& constant) const {
 }
 
 expression expression_compiler::spell_time(expression from) const {
-  if (from.of != type::timestamp || rules_ < rule_set::second) return from;
+  if (from.of != type::timestamp) return from;
   return make_strict(type::text, {std::move(from)}, [zone = zone_](auto& given) {
     return format_in_zone(std::get<time_value>(given[0]).micros, zone);
   });
@@ -172,7 +172,7 @@ expression expression_compiler::spell_time(expression from) const {
 expression expression_compiler::coerce(expression from, type to) const {
   if (from.of == to || !is_typed(to)) return from;
   from.note_conversion(to);
-  if (to == type::text && is_bytes(from, *this))
+  if (to == type::text && is_bytes(from))
     throw refusal{from.position,
                   (from.label.empty() ? "this value" : from.label)
                       + " has the type bytes, where text is needed",

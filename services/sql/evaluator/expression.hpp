@@ -5,7 +5,6 @@
 
 #include "services/sql/evaluator/typed_operations.hpp"
 #include "services/sql/parser/syntax.hpp"
-#include "services/sql/values/rule_set.hpp"
 #include "services/sql/values/value.hpp"
 #include "services/types/description.hpp"
 
@@ -53,7 +52,7 @@ struct member_use {
   std::vector<std::pair<path_step, member_uses>> parts; // or it has these members as its parts
   // -- of a root ---
   std::set<std::string> stand_ins; // the constants that are numbers, as in coalesce(price, '0.00')
-  std::optional<bool> has_numbers; // decided once, before it matters; never under the first rules
+  std::optional<bool> has_numbers; // decided once, before it matters
 };
 
 struct expression {
@@ -116,9 +115,8 @@ public:
   using resolver = std::function<std::optional<expression>(const syntax&)>;
 
   // `now_micros`: none in a continuous query.
-  expression_compiler(types::time_zone zone, std::optional<int64_t> now_micros, rule_set rules,
-                      resolver resolve)
-      : zone_(std::move(zone)), now_micros_(now_micros), rules_(rules), resolve_(std::move(resolve)) {}
+  expression_compiler(types::time_zone zone, std::optional<int64_t> now_micros, resolver resolve)
+      : zone_(std::move(zone)), now_micros_(now_micros), resolve_(std::move(resolve)) {}
 
   [[nodiscard]] expression compile(const syntax& node) const;
   [[nodiscard]] expression compile_as(const syntax& node, type wanted) const {
@@ -134,7 +132,6 @@ public:
 
   [[nodiscard]] const types::time_zone& zone() const { return zone_; }
   [[nodiscard]] const std::optional<int64_t>& now_micros() const { return now_micros_; }
-  [[nodiscard]] rule_set rules() const { return rules_; }
 
 private:
   [[nodiscard]] expressions compile_arguments(const syntax& node) const;
@@ -142,7 +139,6 @@ private:
 
   types::time_zone zone_;
   std::optional<int64_t> now_micros_;
-  rule_set rules_;
   resolver resolve_;
   std::shared_ptr<size_t> constant_bytes_ = std::make_shared<size_t>(); // of the texts that it has computed
   std::shared_ptr<typed_operations> operations_ = std::make_shared<typed_operations>();

@@ -184,7 +184,7 @@ expression compile_time_field(const syntax& node, expressions arguments,
   // The fields of a date, also its epoch, do not depend on the zone.
   const bool is_local = !truncates && (arguments[1].of == type::date || arguments[1].wall_clock);
   if (is_local && arguments[1].wall_clock) arguments[1].evaluate = arguments[1].wall_clock;
-  const auto in_zone = is_local ? expression_compiler{{}, {}, compiler.rules(), {}} : compiler;
+  const auto in_zone = is_local ? expression_compiler{{}, {}, {}} : compiler;
   auto apply = (truncates ? find_truncation : find_extraction)(field, in_zone.zone());
   if (!apply)
     throw refusal{

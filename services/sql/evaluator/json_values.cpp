@@ -123,7 +123,7 @@ expression compile_builder(const syntax& node, expressions arguments, const expr
     throw refusal{node.position, node.name + " takes a value for each name",
                   "write " + node.name + "('id', id, 'name', name)"};
   member_uses built;
-  for (size_t i = is_object ? 1 : 0; i < arguments.size() && compiler.rules() >= rule_set::fourth;
+  for (size_t i = is_object ? 1 : 0; i < arguments.size();
        i += is_object ? 2 : 1)
     if (!is_object)
       note_part(built, path_step::any_element(), arguments[i]);
@@ -253,8 +253,7 @@ bool may_be_json_tree(const expression& of) {
          && (!of.described || of.described->kind == types::data_kind::json || is_json_tree(of));
 }
 
-expression with_parts_of(const expressions& operands, expression out, const expression_compiler& compiler) {
-  if (compiler.rules() < rule_set::fourth) return out;
+expression with_parts_of(const expressions& operands, expression out) {
   out.members = {std::make_shared<member_use>()};
   for (const auto& each : operands)
     out.members.front()->copied.append_range(untyped_members(each));
@@ -275,7 +274,7 @@ expression to_json(expression of, const expression_compiler& compiler) {
       make_strict(type::member, {compiler.spell_time(of)}, [described, zone = compiler.zone()](auto& given) {
         return described ? spell_cell(std::move(given[0]), *described, zone) : as_member(std::move(given[0]));
       });
-  return with_parts_of({std::move(of)}, marked_as_json(std::move(out)), compiler);
+  return with_parts_of({std::move(of)}, marked_as_json(std::move(out)));
 }
 
 expression cast_to_json(expression of, bool sorts, const expression_compiler& compiler) {
@@ -294,7 +293,7 @@ expression cast_to_json(expression of, bool sorts, const expression_compiler& co
     }
     return sorts ? as_jsonb(std::move(out)) : out;
   }));
-  return with_parts_of({std::move(of)}, std::move(cast), compiler);
+  return with_parts_of({std::move(of)}, std::move(cast));
 }
 
 bool fit_json_constants(expressions& operands, const expression_compiler& compiler) {
@@ -342,7 +341,7 @@ expression compile_array_concatenation(const syntax& node, const expressions& ar
                    return has_part ? make_tree(array_of(elements)) : value{};
                  }};
   out.described = array_type_of(element.get());
-  return with_parts_of(arguments, std::move(out), compiler);
+  return with_parts_of(arguments, std::move(out));
 }
 
 std::optional<expression> compile_json_concatenation(const syntax& node, const expressions& arguments,
@@ -375,7 +374,7 @@ std::optional<expression> compile_json_concatenation(const syntax& node, const e
     check_text_size(to_text(given[0]).size() + to_text(given[1]).size());
     return to_text(given[0]) + to_text(given[1]);
   }));
-  return with_parts_of(arguments, std::move(out), compiler);
+  return with_parts_of(arguments, std::move(out));
 }
 
 expression compile_removal(expressions arguments, const expression_compiler& compiler) {
@@ -385,7 +384,7 @@ expression compile_removal(expressions arguments, const expression_compiler& com
   auto out = marked_as_json(make_strict(
       type::member, {cast_to_json(arguments[0], false, compiler), to_json(std::move(arguments[1]), compiler)},
       [](auto& given) { return remove_from(given[0], given[1]); }));
-  return with_parts_of({std::move(arguments[0])}, std::move(out), compiler);
+  return with_parts_of({std::move(arguments[0])}, std::move(out));
 }
 
 expression compile_subscripts(const syntax& node, expressions arguments,

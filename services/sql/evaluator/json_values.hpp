@@ -22,7 +22,7 @@ bool is_array(const expression& of);
 std::shared_ptr<const types::data_type> array_type_of(const types::data_type* element);
 
 // Gives `out` members which tell that it has the parts of the operands, also if it is their text.
-expression with_parts_of(const expressions& operands, expression out, const expression_compiler& compiler);
+expression with_parts_of(const expressions& operands, expression out);
 // Adds to `built`, the members of an object or an array that the statement builds, that it has this part.
 void note_part(member_uses& built, path_step step, const expression& part);
 

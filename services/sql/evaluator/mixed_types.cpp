@@ -93,7 +93,7 @@ void fit_mixed_types(expressions& alternatives, const expression_compiler& compi
   typed_alternatives typed;
   for (auto& each : alternatives)
     if (each.of != type::null && each.of != type::literal) typed.push_back(&each);
-  if (compiler.rules() < rule_set::fourth || typed.size() < 2) return;
+  if (typed.size() < 2) return;
   const auto all_have = [&typed](type_family wanted) {
     return std::ranges::all_of(
         typed, [wanted](const auto* each) { return family_of(own_type_of(*each)) == wanted; });
@@ -106,12 +106,12 @@ void fit_mixed_types(expressions& alternatives, const expression_compiler& compi
     fit_arrays(typed, compiler);
 }
 
-bool is_bytes(const expression& of, const expression_compiler& compiler) {
-  return compiler.rules() >= rule_set::fourth && family_of(of) == type_family::bytes;
+bool is_bytes(const expression& of) {
+  return family_of(of) == type_family::bytes;
 }
 
 expression raw_bytes_beside(expression of, const expression& beside, const expression_compiler& compiler) {
-  if (is_bytes(of, compiler)) return make_raw_bytes(std::move(of), compiler);
+  if (is_bytes(of)) return make_raw_bytes(std::move(of), compiler);
   if (of.of == type::null) return make_constant(type::text, {});
   const auto hex = of.of == type::literal
                        ? cell_type{beside.described, {}}.read_constant(to_text(of.evaluate({})))
@@ -130,9 +130,9 @@ std::string spell_bytes(std::string_view raw, const types::data_type& type) {
 
 std::optional<expression> compile_bytes_concatenation(const expressions& operands,
                                                       const expression_compiler& compiler) {
-  const auto &bytes = operands[is_bytes(operands[0], compiler) ? 0 : 1],
+  const auto &bytes = operands[is_bytes(operands[0]) ? 0 : 1],
              &other = operands[&bytes == operands.data() ? 1 : 0];
-  if (!is_bytes(bytes, compiler) || (!is_bytes(other, compiler) && other.of != type::literal))
+  if (!is_bytes(bytes) || (!is_bytes(other) && other.of != type::literal))
     return std::nullopt;
   auto out = make_strict(
       type::member,

@@ -1,6 +1,4 @@
 // Brings described values of related types to one type, where they meet in one result. Throws refusal.
-//
-// Under rules before the fourth, each keeps its own spelling, and bytes are their text.
 #pragma once
 
 #include "services/sql/evaluator/expression.hpp"
@@ -11,8 +9,8 @@ namespace pessoa::sql {
 // Text is padded if the first alternative is. Bytes get the spelling of the first, and arrays of different types become JSON.
 void fit_mixed_types(expressions& alternatives, const expression_compiler& compiler);
 
-// Whether it is described as bytes, under rules that tell those from text.
-bool is_bytes(const expression& of, const expression_compiler& compiler);
+// Whether it is described as bytes.
+bool is_bytes(const expression& of);
 // Its bytes as text, for joining them with those of `beside`, which is_bytes(). It may also be a string constant or NULL.
 expression raw_bytes_beside(expression of, const expression& beside, const expression_compiler& compiler);
 // The cell of that type for those bytes.

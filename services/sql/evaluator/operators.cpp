@@ -52,7 +52,6 @@ public:
       : orders_(tested != relation::equal), to_type_{left, comparison_type(left, right, orders_, position),
                                                      compiler.zone()},
         converts_left_(is_typed(to_type_.to) && left.of != to_type_.to),
-        converts_codes_(compiler.rules() < rule_set::third),
         typed_(typed_comparison::find(left, right, orders_, compiler.zone())),
         composites_(is_typed(to_type_.to) ? std::nullopt : composite_comparison::find(left, right, compiler)),
         has_constant_(left.is_constant || right.is_constant), right_(coerce(right, compiler)) {
@@ -100,7 +99,7 @@ private:
   void note_equality(const expression& left) const {
     if (is_literal_left_ || right_.of == type::literal) {
       const auto constant = to_text((is_literal_left_ ? left : right_).evaluate({}));
-      const bool is_code = !converts_codes_ && types::split_number(constant) && !normal_number(constant);
+      const bool is_code = types::split_number(constant) && !normal_number(constant);
       for (const auto& each : (is_literal_left_ ? right_ : left).members) {
         each->constants.insert(constant);
         if (is_code) each->codes.insert(constant);
@@ -148,12 +147,12 @@ private:
     if ((is_literal_left_ || right_.of == type::literal)
         && std::holds_alternative<respelt_text>(is_literal_left_ ? b : a))
       return *text_in(a) == *text_in(b) ? 0 : 1;
-    return are_equal_members(a, b, converts_codes_) ? 0 : 1;
+    return are_equal_members(a, b) ? 0 : 1;
   }
 
   bool orders_;
   converter to_type_;
-  bool converts_left_, converts_codes_, is_literal_left_ = false;
+  bool converts_left_, is_literal_left_ = false;
   std::optional<typed_comparison> typed_;       // the other rules then apply only to misfits
   std::function<value(const row&)> right_cell_; // unconverted, for that
   std::optional<composite_comparison> composites_;
@@ -325,7 +324,7 @@ expression compile_concatenation(const syntax& node, expressions arguments,
 
 expression compile_match(const syntax& node, expressions arguments, const expression_compiler& compiler) {
   // As in PostgreSQL, a pattern sees the padding.
-  if (!is_bytes(arguments[0], compiler)) arguments[0].described = nullptr;
+  if (!is_bytes(arguments[0])) arguments[0].described = nullptr;
   for (auto& each : arguments)
     each = compiler.coerce(std::move(each), type::text);
   if (node.name.starts_with('~')) {
@@ -445,7 +444,7 @@ expression choice_among(expressions& alternatives, const expression_compiler& co
   for (const auto& each : alternatives) {
     out.members.append_range(each.members);
     // Its parts are not those of the others.
-    if (each.of == type::member && each.members.empty() && compiler.rules() >= rule_set::fourth)
+    if (each.of == type::member && each.members.empty())
       out.members.push_back(std::make_shared<member_use>());
   }
   return out;
@@ -492,7 +491,7 @@ expression compile_coalesce(const syntax&, expressions arguments, const expressi
 
 expression compile_extreme(const syntax& node, expressions arguments, const expression_compiler& compiler) {
   // Such a constant is a number in the result, unless a field beside it has text, which may be a code such as 01234.
-  bool has_numbers = compiler.rules() >= rule_set::third && are_members_and_numbers(arguments);
+  bool has_numbers = are_members_and_numbers(arguments);
   std::vector<bool> is_literal;
   for (const auto& each : arguments)
     is_literal.push_back(each.of == type::literal);
@@ -527,8 +526,7 @@ expression compile_using(const syntax&, expressions arguments, const expression_
   auto out = choice_among(arguments, compiler);
   out.evaluate = [arguments = std::move(arguments),
                   composites = composite_comparison::find(out, out, compiler),
-                  by_type = typed_comparison::find(out, out, false, compiler.zone()),
-                  converts_codes = compiler.rules() < rule_set::third](const row& in) {
+                  by_type = typed_comparison::find(out, out, false, compiler.zone())](const row& in) {
     value found;
     for (const auto& each : arguments) {
       auto one = each.evaluate(in);
@@ -536,7 +534,7 @@ expression compile_using(const syntax&, expressions arguments, const expression_
         found = std::move(one);
       else if (!is_null(one) && !(by_type && (*by_type)(found, one) == 0)
                && !(composites && (*composites)(found, one) == 0)
-               && !are_equal_members(found, one, converts_codes))
+               && !are_equal_members(found, one))
         throw data_error{"USING is ambiguous: " + each.label
                          + " differs from that member of an earlier topic, so join with ON"};
     }

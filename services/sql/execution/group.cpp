@@ -93,13 +93,12 @@ bool group::satisfies_having(const grouping_plan& of) const {
   return of.having.empty() || all_hold(of.having, {keys.data(), results_of(of, totals).data()});
 }
 
-std::string group::key_as_json(const grouping_plan& of, window_bounds window, key_spelling spelling) const {
+std::string group::key_as_json(const grouping_plan& of, window_bounds window) const {
   std::string out = "{";
   for (size_t i = 0; i < of.key_names.size(); ++i) {
     append_json_string(i > 0 ? out += ',' : out, of.key_names[i]);
     append_json(out += ':', i >= keys.size() ? time_value{window.start_ms * types::micros_per_ms}
-                            : spelling == key_spelling::normal ? normalized(keys[i])
-                                                               : keys[i]);
+ : normalized(keys[i]));
   }
   return out += '}';
 }

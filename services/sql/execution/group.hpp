@@ -22,8 +22,6 @@ void for_each_window(const window_plan& window, const types::time_zone& zone, in
 // The same bytes for the same window, in the order of their starts.
 void append_window_key(std::string& out, const window_plan& of, window_bounds window);
 
-enum class key_spelling : uint8_t { normal, as_in_result };
-
 struct group {
   values keys; // as its first record spells them
   std::vector<accumulator> totals;
@@ -35,8 +33,7 @@ struct group {
   [[nodiscard]] std::optional<values> result(const plan& of, window_bounds window) const;
   [[nodiscard]] bool satisfies_having(const grouping_plan& of) const;
   // A JSON object of its keys, and of its window's start.
-  [[nodiscard]] std::string key_as_json(const grouping_plan& of, window_bounds window,
-                                        key_spelling spelling = key_spelling::normal) const;
+  [[nodiscard]] std::string key_as_json(const grouping_plan& of, window_bounds window) const;
   // For a message.
   [[nodiscard]] std::string describe(const grouping_plan& of, window_bounds window) const;
 

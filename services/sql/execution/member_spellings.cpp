@@ -103,7 +103,7 @@ member_spellings::member_spellings(const plan& of, size_t source, content_finder
     const auto& use = source_.fields[slot].use;
     watched_member member{.slot = slot, .watches_form = use.is_ordered || !use.constants.empty()};
     for (const auto& each : of.links)
-      if (of.revises_results() && use.is_matched && !use.is_converted
+      if (of.is_view() && use.is_matched && !use.is_converted
           && std::count(each.places.begin(), each.places.end(), std::pair{source, slot}) > 0)
         member.linked_kinds = each.kinds.get();
     for (const auto& each : use.constants)
@@ -218,7 +218,7 @@ bool member_spellings::matches_by_value(watched_member& member, const std::strin
     member.padded = describe(text);
     // For a matched member, the finder answers for all that are linked with it.
     member.has_numbers = find_content_ ? find_content_(watched) == member_content::numbers_or_times
-                                       : plan_.revises_results() || (plan_.ends && watched.use.is_converted);
+                                       : plan_.is_view() || (plan_.ends && watched.use.is_converted);
     if (!*member.has_numbers && !find_content_)
       warnings_.push_back(joined(watched.name, " is matched as text, so ", member.padded, " differs from ",
                                  describe(std::string{normal}),

@@ -4,23 +4,10 @@
 #include "services/sql/execution/group.hpp"
 #include "services/sql/execution/result_row.hpp"
 #include "services/sql/values/comparison.hpp"
-#include "services/types/time_text.hpp"
 
 #include <algorithm>
 
 namespace pessoa::sql {
-
-namespace {
-
-// False under the first rules. Requires: a key is a member.
-bool respells_times(const plan& of) {
-  for (const auto& source : of.sources)
-    for (const auto& each : source.fields)
-      if (each.use.is_matched) return true;
-  return false;
-}
-
-} // namespace
 
 values make_item(const plan& of, const row& in) {
   return of.grouping ? make_group_input(*of.grouping, in) : make_result(of, in);
@@ -66,45 +53,10 @@ void row_mapper::map(const source_row& first, const item_sink& add) {
 }
 
 void row_mapper::watch_keys(const values& item) {
-  const auto& grouping = plan_.grouping;
-  const auto keys = grouping->keys.size(), columns = plan_.sources.front().fields.size();
-  spellings_.resize(keys + columns);
-  for (size_t i = 0; i < keys; ++i)
-    if (family_of(grouping->keys[i]) == type_family::none) watch_key(spellings_[i], item[i]);
-  for (size_t i = 0; !plan_.matches_spellings() && i < keys; ++i)
-    if (grouping->keys[i].of == type::member && family_of(grouping->keys[i]) == type_family::none
-        && !respells_times(plan_))
-      watch_time(spellings_[i], item[i]);
-  // The input of count(DISTINCT x) is a key already, and no longer tells numbers from text.
-  bool counts_distinct = false;
-  for (size_t i = 0; i < grouping->totals.size(); ++i)
-    counts_distinct |= grouping->totals[i].of.result_type() == type::bigint
-                       && std::holds_alternative<std::string>(item[keys + i]);
-  for (size_t i = 0; counts_distinct && i < columns; ++i)
-    if (const auto& each = plan_.sources.front().fields[i];
-        each.use.is_matched || plan_.sources.front().type_of(each) == nullptr)
-      watch_key(spellings_[keys + i], row_[0][i]);
-}
-
-void row_mapper::watch_key(key_spellings& seen, const value& key) {
-  if (auto warning = seen.numbers.check(key); warning && !std::exchange(has_warned_, true))
-    warning_ = std::move(warning);
-}
-
-// The first rules group times by their text. Those of one form and offset are equal only if their text is.
-void row_mapper::watch_time(key_spellings& seen, const value& key) {
-  const auto* text = std::get_if<std::string>(&key);
-  if (text == nullptr || !types::parse_calendar_time(*text)) return;
-  auto form = *text;
-  const auto offset = std::min(form.size(), form.find_first_of("+-", form.find_first_of("Tt ")));
-  std::replace_if(
-      form.begin(), form.begin() + static_cast<ptrdiff_t>(offset),
-      [](char c) { return c >= '0' && c <= '9'; }, '0');
-  if (seen.time_form.empty()) seen.time_form = form;
-  if (form != seen.time_form && !std::exchange(has_warned_, true))
-    warning_ =
-        "a key has times in several forms, such as " + describe(key)
-        + ", which GROUP BY matches as text; cast it with ::timestamptz, or with ::text if that is meant";
+  const auto& keys = plan_.grouping->keys;
+  spellings_.resize(keys.size());
+  for (size_t i = 0; i < keys.size() && !has_warned_; ++i)
+    if (family_of(keys[i]) == type_family::none) has_warned_ = (warning_ = spellings_[i].check(item[i])).has_value();
 }
 
 void row_mapper::join_from(size_t source, const item_sink& add) {
@@ -119,7 +71,6 @@ void row_mapper::join_from(size_t source, const item_sink& add) {
   probed_ |= 1U << source;
   if (const auto key = join_key(joined.probe_keys, row_)) {
     settled_ |= 1U << source;
-    if (on_lookup_) on_lookup_(source, *key);
     bool has_row = false;
     joined_[source - 1]->visit_matches(*key, [&](const source_row& candidate) {
       has_row = true;
@@ -128,7 +79,7 @@ void row_mapper::join_from(size_t source, const item_sink& add) {
       has_match = true;
       join_from(source + 1, add);
     });
-    if (!has_row) unmatched_source_ = source;
+    if (!has_row && !joined_[source - 1]->has_filtered_row(*key)) unmatched_source_ = source;
   }
   place(source, nullptr);
   if (!has_match && joined.is_left_join) join_from(source + 1, add);

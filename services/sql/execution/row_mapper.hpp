@@ -20,18 +20,14 @@ std::string warn_of_null_using(const std::string& joined);
 class row_mapper {
 public:
   using item_sink = std::function<void(values)>;
-  using lookup_sink = std::function<void(size_t source, const std::string& join_key)>;
 
   // `joined` has an entry for each source behind the first.
   row_mapper(const plan& of, std::vector<const row_table*> joined) : plan_(of), joined_(std::move(joined)) {}
 
-  // From now on it reports each key that it looks up in a joined table, with or without a match.
-  void report_lookups(lookup_sink to) { on_lookup_ = std::move(to); }
-
   // Throws data_error for a bad record, possibly after some of its items, and query_failure.
   void map(const source_row& first, const item_sink& add);
 
-  // A source in which the last map() has looked up a key, and found no match.
+  // A source in which the last map() has looked up a key, and found no row, whatever the conditions on that source are.
   [[nodiscard]] std::optional<size_t> unmatched_source() const { return unmatched_source_; }
 
   // For a join of streams whose rows are kept elsewhere. `second` is null where a left join has no match. Both throw
@@ -43,14 +39,7 @@ public:
   std::vector<std::string> take_warnings(bool at_end);
 
 private:
-  struct key_spellings {
-    key_watch numbers;
-    std::string time_form; // of its first time
-  };
-
   void watch_keys(const values& item);
-  void watch_key(key_spellings& seen, const value& key);
-  void watch_time(key_spellings& seen, const value& key);
   void join_from(size_t source, const item_sink& add);
   void place(size_t source, const source_row* at);
   template <class Work>
@@ -58,11 +47,10 @@ private:
 
   const plan& plan_;
   std::vector<const row_table*> joined_;
-  lookup_sink on_lookup_;
   row row_{};
   std::array<std::optional<record_origin>, sources_max> origins_;
   std::optional<size_t> unmatched_source_;
-  std::vector<key_spellings> spellings_; // of the keys, then of the first source's columns
+  std::vector<key_watch> spellings_; // of the keys
   uint32_t probed_ = 0,
            settled_ = 0; // a bit for each source; settled by a key that is not NULL, or by a warning
   bool has_warned_ = false;

@@ -41,6 +41,8 @@ value metadata_of(const client::received& record, const record_parts& parts, con
   switch (wanted.from) {
   case field::origin::key:
     return text_or_null(parts.key);
+  case field::origin::stored_key:
+    return text_or_null(record.key);
   case field::origin::value:
     return text_or_null(parts.value);
   case field::origin::time:

@@ -20,7 +20,7 @@ void row_table::apply(const client::received& record) {
   if (held.places.is_split())
     throw query_failure{
         client::split_key_error(client::key_scope::of_table(source_.topic), record.key, held.places)};
-  on_change_ ? fill_and_report(held, record) : fill(held, record);
+  fill(held, record);
   if (held.is != entry::state::live && !std::exchange(held.awaits_settling, true)) unsettled_.push_back(at);
   auto bytes = tree_node_bytes + sizeof(entries::value_type) + heap_bytes(at->first) + heap_bytes(held.bytes);
   if (held.indexed != index_.end())
@@ -35,7 +35,8 @@ void row_table::fill(entry& into, const client::received& record) {
   std::string{}.swap(into.bytes);
   if (!record.value && record.key) reader_.note_deleted_row(*record.key);
   try {
-    if (!record.value || !reader_.read(record, scratch_)) return;
+    if (!record.value) return;
+    if (!reader_.read(record, scratch_)) return note_filtered_row();
     const auto key = join_key(source_.keys, reader_.alone(scratch_));
     if (!key) return;
     into.indexed = index_.emplace(*key, &into);
@@ -49,25 +50,18 @@ void row_table::fill(entry& into, const client::received& record) {
   }
 }
 
-void row_table::fill_and_report(entry& into, const client::received& record) {
-  const bool was_live = into.is == entry::state::live;
-  const auto old_key = was_live ? into.indexed->first : std::string{};
-  const auto old_columns = std::move(into.bytes);
-  bad_rows_ -= into.is == entry::state::bad ? 1 : 0;
-  fill(into, record);
-  bad_rows_ += into.is == entry::state::bad ? 1 : 0;
-  const bool is_live = into.is == entry::state::live;
-  if (was_live && is_live && into.bytes == old_columns) return;
-  if (was_live) on_change_(old_key);
-  if (is_live && (!was_live || into.indexed->first != old_key)) on_change_(into.indexed->first);
+void row_table::note_filtered_row() {
+  constexpr size_t hash_node_bytes = 32;
+  try {
+    const auto key = join_key(source_.keys, reader_.alone(scratch_));
+    if (key && filtered_keys_.insert(std::hash<std::string>{}(*key)).second) memory_.grow(hash_node_bytes);
+  } catch (const data_error&) {
+    return; // the conditions may be there to leave out such a key
+  }
 }
 
-void row_table::clear() {
-  unsettled_.clear();
-  index_.clear();
-  entries_.clear();
-  memory_.clear();
-  bad_rows_ = 0;
+bool row_table::has_filtered_row(const std::string& join_key) const {
+  return filtered_keys_.contains(std::hash<std::string>{}(join_key));
 }
 
 void row_table::settle() {
@@ -76,7 +70,6 @@ void row_table::settle() {
     held.awaits_settling = false;
     if (held.is == entry::state::live) continue;
     if (held.is == entry::state::bad) on_bad_record_(source_.topic, held.origin, held.bytes);
-    if (held.is == entry::state::bad && on_change_) continue; // it counts until it is replaced
     memory_.shrink(held.memory);
     entries_.erase(unsettled_.front());
   }

@@ -9,6 +9,7 @@
 #include "services/sql/execution/row_reader.hpp"
 
 #include <map>
+#include <unordered_set>
 
 namespace pessoa::sql {
 
@@ -23,19 +24,14 @@ public:
   row_table(const row_table&) = delete;
   row_table& operator=(const row_table&) = delete;
 
-  // From now on it reports the old and the new join key of each row whose columns change.
-  void report_changes(std::function<void(const std::string& join_key)> to) { on_change_ = std::move(to); }
-  // The keys whose latest record is bad. Requires: it reports changes.
-  [[nodiscard]] uint64_t bad_rows() const { return bad_rows_; }
-  // Forgets all rows, and reports none of them.
-  void clear();
-
   // Throws query_failure, also for a key in two partitions.
   void apply(const client::received& record);
   // For a moment at which all partitions are read to their ends: reports the bad records, and forgets deleted keys.
   void settle();
 
   void visit_matches(const std::string& join_key, const std::function<void(const source_row&)>& visit) const;
+  // Whether a row with that key has ever failed the source's own conditions.
+  [[nodiscard]] bool has_filtered_row(const std::string& join_key) const;
 
   std::vector<std::string> take_warnings(bool at_end) { return reader_.take_warnings(at_end); }
   [[nodiscard]] const row_reader& reader() const { return reader_; }
@@ -56,20 +52,19 @@ private:
   using entries = std::map<std::string, entry>;
 
   void fill(entry& into, const client::received& record);
-  void fill_and_report(entry& into, const client::received& record);
+  void note_filtered_row();
   static void decode(const entry& from, source_row& out);
 
   const source_plan& source_;
   row_reader reader_;
   memory_budget::account& memory_;
   bad_record_handler on_bad_record_;
-  std::function<void(const std::string&)> on_change_;
   entries entries_;
   index index_;
   std::deque<entries::iterator> unsettled_;
   source_row scratch_;
   std::string buffer_;
-  uint64_t bad_rows_ = 0;
+  std::unordered_set<size_t> filtered_keys_; // their hashes
 };
 
 } // namespace pessoa::sql

@@ -24,7 +24,7 @@ std::optional<uint64_t> row_count_of(const std::optional<syntax>& node, const st
     return part.is_reference() || part.query || is_aggregate(part);
   };
   if (!contains(*node, is_variable)) {
-    const expression_compiler constants{options.zone, options.now_micros, options.rules,
+    const expression_compiler constants{options.zone, options.now_micros,
                                         [](const syntax&) { return std::nullopt; }};
     const auto count = constants.compile_as(*node, type::bigint).evaluate({});
     if (is_null(count)) return std::nullopt;

@@ -65,23 +65,13 @@ bool is_grouped(const query_syntax& of) {
                                 [](const syntax& each) { return contains(each, is_aggregate); });
 }
 
-group_scope::group_scope(const statement& resolved, const row_scope& rows, rule_set rules, plan& out)
+group_scope::group_scope(const statement& resolved, const row_scope& rows, plan& out)
     : statement_(resolved), rows_(rows.compiler()), plan_(out), out_(out.grouping.emplace()),
-      follows_table_(out.sources.front().is_table), rules_(rules),
-      compiler_(rows_.zone(), rows_.now_micros(), rules,
+      compiler_(rows_.zone(), rows_.now_micros(),
                 [this](const syntax& node) { return resolve(node); }) {
   for (const auto& each : resolved.group_by)
     is_window(each) ? plan_window(each) : add_key(each);
-  if (out_.window) out_.key_names.push_back(unique_name(name_window_start(), out_.key_names));
-}
-
-// A sink finds the row for a tombstone by the names in its key.
-std::string group_scope::name_window_start() const {
-  for (const auto& item : statement_.select)
-    if (follows_table_ && item.alias && item.value.of == syntax::kind::window_bound
-        && item.value.name == "window_start")
-      return *item.alias;
-  return "window_start";
+  if (out_.window) out_.key_names.push_back(unique_name("window_start", out_.key_names));
 }
 
 void group_scope::plan_window(const syntax& call) {
@@ -89,9 +79,9 @@ void group_scope::plan_window(const syntax& call) {
   if (plan_.stream_join)
     throw refusal{call.position, "a join of two streams cannot have a window",
                   "write the join to a topic with INSERT INTO, and aggregate that"};
-  out_.window = compile_window(call, rows_, follows_table_, plan_.warnings);
+  out_.window = compile_window(call, rows_, false, plan_.warnings);
   const auto& time = call.arguments.front();
-  if (!follows_table_ && sources_of(time) != 1)
+  if (sources_of(time) != 1)
     throw refusal{time.position, "the time of a continuous window comes from the stream alone",
                   "use one of its members, or its _time"};
   time_text_ = "; time " + to_text(time);
@@ -107,7 +97,7 @@ void group_scope::add_key(const syntax& key) {
   });
   if (selected != statement_.select.end()) name = *selected->alias;
   out_.key_names.push_back(unique_name(name.empty() ? "key" : name, out_.key_names));
-  if (!statement_.target || !(follows_table_ || statement_.having)) return;
+  if (!statement_.target || !statement_.having) return;
   for (const auto& item : statement_.select)
     if (item.alias == out_.key_names.back() && to_text(item.value) != out_.key_texts.back()
         && !is_merged_into(item.value, key) && !is_merged_into(key, item.value))
@@ -122,14 +112,14 @@ std::optional<expression> group_scope::resolve(const syntax& node) {
     return make_column(type::timestamp, 2, node.name == "window_end" ? 1 : 0);
   const auto text = to_text(node);
   if (is_aggregate(node)) {
-    if (node.is_distinct && !follows_table_)
+    if (node.is_distinct)
       throw refusal{node.position,
                     "a continuous query over a stream has no DISTINCT: its state would grow without end",
                     "group by that column too, or run it as a SELECT that ends"};
     const auto& added =
         totals_
             .try_emplace(
-                text, grouping_plan::total{{node, rows_, rules_ >= rule_set::second}, totals_.size(), text})
+                text, grouping_plan::total{{node, rows_}, totals_.size(), text})
             .first->second;
     return total_column(added.of, 1, added.slot, text);
   }
@@ -144,22 +134,15 @@ std::optional<expression> group_scope::resolve(const syntax& node) {
   return std::nullopt;
 }
 
-// Over a stream, the library's operator records these.
-std::string group_scope::define_buckets() const {
-  if (!follows_table_ || !out_.window) return {};
-  return joined("; windows of ", out_.window->size_ms, " ms every ", out_.window->advance_ms, " ms",
-                out_.window->has_local_days ? " in local days" : "", " as ", out_.key_names.back());
-}
-
 void group_scope::finish() {
   out_.definition = define_inputs(plan_) + "; group by";
   // The names make the keys of a changelog, whose earlier records would not be replaced after a change.
   for (size_t i = 0; i < out_.key_texts.size(); ++i)
     out_.definition += " " + out_.key_texts[i]
-                       + ((out_.window && !follows_table_) || out_.key_names[i] == out_.key_texts[i]
+                       + (out_.window || out_.key_names[i] == out_.key_texts[i]
                               ? ""
                               : " as " + out_.key_names[i]);
-  out_.definition += time_text_ + define_buckets() + "; aggregates";
+  out_.definition += time_text_ + "; aggregates";
   for (auto& [text, total] : totals_) {
     out_.definition += " " + text;
     out_.totals.push_back(std::move(total));

@@ -8,7 +8,7 @@ namespace pessoa::sql {
 class group_scope {
 public:
   // `resolved`, `rows` and `out` outlive it. Requires: the joins are planned.
-  group_scope(const statement& resolved, const row_scope& rows, rule_set rules, plan& out);
+  group_scope(const statement& resolved, const row_scope& rows, plan& out);
   group_scope(const group_scope&) = delete;
   group_scope& operator=(const group_scope&) = delete;
 
@@ -18,8 +18,6 @@ public:
 
 private:
   void plan_window(const syntax& call);
-  [[nodiscard]] std::string name_window_start() const;
-  [[nodiscard]] std::string define_buckets() const;
   void add_key(const syntax& key);
   std::optional<expression> resolve(const syntax& node);
 
@@ -27,8 +25,6 @@ private:
   const expression_compiler& rows_;
   plan& plan_;
   grouping_plan& out_;
-  bool follows_table_;
-  rule_set rules_;
   std::vector<const syntax*> key_nodes_;
   std::string time_text_;
   std::map<std::string, grouping_plan::total>

@@ -42,14 +42,11 @@ private:
     for (size_t i = 1; i < sources.size(); ++i) {
       const auto position = statement_.sources[i].position;
       if (sources[i].is_table) continue;
-      if (streams > 1 && sources.size() > 2)
+      if (sources.size() > 2)
         throw refusal{
             position, "a join of two streams cannot have further topics",
             "read a topic that is not compacted as a table with latest(topic); or write the join of the "
             "streams to a topic, and join that"};
-      if (streams == 1)
-        throw refusal{position, "a continuous join of a stream with tables begins with the stream",
-                      "write FROM orders o JOIN customers c ON c.id = o.customer"};
       if (sources[i].topic == sources[0].topic)
         throw refusal{position, "a continuous query cannot join a stream with itself",
                       "write the records of one side to another topic with INSERT INTO, and join that"};

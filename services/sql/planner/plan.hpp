@@ -19,9 +19,12 @@ using descriptions_by_topic = std::map<std::string, std::shared_ptr<const types:
 // The meaning of empty text in a member. Among linked_parts, an earlier one outweighs a later one.
 enum class empty_text : uint8_t { text, null, by_other_values };
 
+// A record's key before it is decoded. Only the planner can spell this name.
+inline constexpr const char* stored_key_name = ",stored key";
+
 // A column of a source.
 struct field {
-  enum class origin : uint8_t { member, key_member, key, value, time, topic, partition, offset, header };
+  enum class origin : uint8_t { member, key_member, key, stored_key, value, time, topic, partition, offset, header };
   origin from = origin::member;
   member_path path; // of a member; a header's name is its one step
   std::string name; // for messages
@@ -29,8 +32,8 @@ struct field {
   bool is_tested_for_null = false;
   bool has_alternative = false; // in coalesce()
   bool is_guess = true;         // only the planner has named it, so it may well be absent
-  member_use use = {};          // left empty under the first rules
-  // Within the source's description, also under rules that do not compute by it. Null if that has no such column.
+  member_use use = {};         
+  // Within the source's description, also if the query does not compute by it. Null if that has no such column.
   const types::described_column* described = nullptr;
   // -- of a part that expressions take from another field, and that is here only for the reader; see part_values.hpp ---
   std::optional<size_t> holder = {}; // the slot of that field, whose path lacks the last step
@@ -163,12 +166,7 @@ struct plan {
   [[nodiscard]] bool writes_table() const {
     return tree || sources.front().is_table || (grouping && !grouping->window);
   }
-  // A view, or another continuous query that begins with a table, and groups or joins. It takes back what a changed row has contributed.
-  [[nodiscard]] bool revises_results() const {
-    return !ends && (tree || (sources.front().is_table && (grouping || sources.size() > 1)));
-  }
-  // Whether "5" can equal "5.00".
-  [[nodiscard]] bool matches_spellings() const { return ends || revises_results(); }
+  [[nodiscard]] bool is_view() const { return tree && !ends; }
 };
 
 } // namespace pessoa::sql

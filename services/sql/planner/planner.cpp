@@ -42,12 +42,9 @@ std::string name_tree_construct(const syntax& node) {
   return node.name + (node.is_distinct ? " with DISTINCT" : "");
 }
 
-// The preview of a query that would take one record at a time shows what that would write.
 bool needs_tree(const statement& of, const plan_options& options) {
-  if (of.select.empty()) return false;
-  if (of.target)
-    return options.is_view || (!of.target->empty() && needs_view(of)); // a connector's has no name
-  if (options.now_micros || needs_view(of)) return true;
+  if (of.select.empty() || of.target == "") return false; // a condition, or the select of a connector
+  if (options.now_micros || options.is_view || needs_view(of)) return true;
   return !of.sources.empty() && plan_source(of.sources.front(), options).is_table
          && (of.sources.size() > 1 || is_grouped(of));
 }
@@ -72,23 +69,6 @@ void check_takes_records(const statement& of) {
                   "compare the record's own members with constants"};
 }
 
-// The first rules do not note which fields are ordered.
-void warn_of_unused_descriptions(rule_set rules, plan& out) {
-  const auto needs_description = [rules](const field& each) {
-    return each.described != nullptr
-           && (each.described->default_json.value_or("null") != "null"
-               || (each.described->type.kind == types::data_kind::enumeration
-                   && (each.use.is_ordered || rules == rule_set::first)));
-  };
-  for (const auto& source : out.sources)
-    if (const auto found = std::ranges::find_if(source.fields, needs_description);
-        found != source.fields.end())
-      out.warnings.push_back(joined("the query began under an earlier release, so it reads ", found->name,
-                                    " without the description of topic ", source.topic,
-                                    ": enums sort as text, and defaults do not apply; to use it, run the "
-                                    "query with a new --name and a new topic"));
-}
-
 void plan_records(statement& of, const plan_options& options, plan& out) {
   check_takes_records(of);
   resolve_names(of, of.target.has_value(), options.descriptions);
@@ -102,7 +82,7 @@ void plan_records(statement& of, const plan_options& options, plan& out) {
   const row_scope rows{clauses_of(of), options, out};
   plan_joins(of, rows, out);
   std::optional<group_scope> groups;
-  if (is_grouped(of)) groups.emplace(of, rows, options.rules, out);
+  if (is_grouped(of)) groups.emplace(of, rows, out);
   const auto& compiler = groups ? groups->compiler() : rows.compiler();
   for (const auto& item : of.select)
     if (item.value.of == syntax::kind::star && !groups)
@@ -115,8 +95,7 @@ void plan_records(statement& of, const plan_options& options, plan& out) {
   if (groups) groups->finish();
   out.operations = rows.compiler().operations();
   out.operations.insert_range(compiler.operations());
-  if (options.rules >= rule_set::second) rows.decide_members(out);
-  if (options.rules < rule_set::third) warn_of_unused_descriptions(options.rules, out);
+  rows.decide_members(out);
   out.links = rows.links();
   if (of.target) {
     out.results = describe_results(of, out);
@@ -124,19 +103,17 @@ void plan_records(statement& of, const plan_options& options, plan& out) {
   }
 }
 
-void compile_statement(statement& of, plan_options options, plan& out) {
-  const bool has_tree = needs_tree(of, options), is_select = !of.target && !of.select.empty();
-  if ((has_tree || is_select) && options.rules == rule_set::current) options.rules = rule_set::fourth;
+void compile_statement(statement& of, const plan_options& options, plan& out) {
   out.ends = options.now_micros.has_value();
   if (!out.ends) check_continuous(of);
-  if (has_tree)
+  if (needs_tree(of, options))
     plan_tree(of, options, out);
   else
     plan_records(of, options, out);
   // Over a stream, only times match by value.
-  if (!out.ends && options.rules >= rule_set::second)
+  if (!out.ends)
     for (const auto& each : out.links)
-      each.root->has_numbers = out.revises_results();
+      each.root->has_numbers = out.is_view();
 }
 
 } // namespace
@@ -151,7 +128,7 @@ source_plan plan_source(const source_syntax& topic, const plan_options& options)
           .is_compacted = is_compacted,
           .reads_changes = topic.read_as == reading::changes,
           .description = description,
-          .uses_description = options.rules >= rule_set::third && description
+          .uses_description = description
                               && !options.untyped_topics.contains(topic.topic)};
 }
 

@@ -10,13 +10,13 @@ struct plan_options {
   std::set<std::string> compacted = {}; // those of the statement's topics that are
   types::time_zone zone = {};
   std::optional<int64_t> now_micros = {}; // of a query that ends; none: the query is continuous
-  rule_set rules = rule_set::current;
   remedy_wording wording = remedy_wording::command;
   descriptions_by_topic descriptions = {};
   std::set<std::string> untyped_topics = {}; // the query computes as if they had no description
   std::vector<std::string> warnings = {};    // the plan's first
   std::optional<uint64_t> rows_max = {};     // of a query that ends, as a further LIMIT
-  bool is_view = false;                      // of an INSERT
+  bool is_view = false;                      // of an INSERT, also if it could take one record at a time
+  bool copies_stored_keys = false;           // a view's result has the key of its row as that is encoded
 };
 
 // The plan of a source, still without fields.
@@ -28,7 +28,7 @@ struct tree_construct {
   std::string name;
 };
 std::optional<tree_construct> find_tree_construct(const statement& of);
-// Whether a continuous query with this statement can only run as a view.
+// Whether a continuous query with this statement can only run as a view, whatever its topics are.
 bool needs_view(const statement& of);
 
 // Error: invalid_argument, with the position and a form that works.

@@ -118,9 +118,14 @@ private:
 
 } // namespace
 
-result_key derive_key(logical_plan& tree, column_registry& registry, const plan& of) {
+result_key derive_key(logical_plan& tree, column_registry& registry, const plan& of, bool copies_stored_keys) {
   const auto [parts, usual_count] = key_finder{registry, of}.key_of(tree);
-  return {spell_key(std::span{parts}.first(usual_count)),
+  auto usual = spell_key(std::span{parts}.first(usual_count));
+  if (copies_stored_keys && usual.reads_record()) {
+    usual.path = {{stored_key_name}};
+    registry.number(usual);
+  }
+  return {std::move(usual),
           usual_count < parts.size() ? std::optional{spell_key(parts)} : std::nullopt};
 }
 

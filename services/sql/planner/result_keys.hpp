@@ -14,6 +14,6 @@ struct result_key {
 };
 
 // It gives a union the column that tells its rows apart.
-result_key derive_key(logical_plan& tree, column_registry& registry, const plan& of);
+result_key derive_key(logical_plan& tree, column_registry& registry, const plan& of, bool copies_stored_keys);
 
 } // namespace pessoa::sql

@@ -19,7 +19,8 @@ const std::map<std::string, field::origin>& origins_by_name() {
   using origin = field::origin;
   static const std::map<std::string, origin> parts{
       {"_key", origin::key},     {"_value", origin::value},         {"_time", origin::time},
-      {"_topic", origin::topic}, {"_partition", origin::partition}, {"_offset", origin::offset}};
+      {"_topic", origin::topic}, {"_partition", origin::partition}, {"_offset", origin::offset},
+      {stored_key_name, origin::stored_key}};
   return parts;
 }
 
@@ -144,7 +145,7 @@ row_scope::row_scope(std::vector<const syntax*> clauses, const plan_options& opt
                      expression_compiler::resolver resolve_first)
     : clauses_(std::move(clauses)), uses_(out.sources.size()), sources_(out.sources),
       resolve_first_(std::move(resolve_first)),
-      compiler_(options.zone, options.now_micros, options.rules,
+      compiler_(options.zone, options.now_micros,
                 [this](const syntax& node) { return resolve(node); }) {
   std::map<std::pair<size_t, std::string>, const syntax*> columns;
   for_each_node([&columns, &out](const syntax& node) {
@@ -239,7 +240,7 @@ const syntax* row_scope::only_ingredient(const syntax& node, const syntax* found
 expression row_scope::compile_probe(const syntax& condition, const syntax& member) const {
   const auto read = compiler_.compile(member);
   const expression_compiler probe{
-      compiler_.zone(), compiler_.now_micros(), compiler_.rules(), [&](const syntax& node) {
+      compiler_.zone(), compiler_.now_micros(), [&](const syntax& node) {
         if (!are_same(node, member)) return column_behind_arrows(node) ? std::nullopt : resolve(node);
         return std::optional{make_column(read.of, 0, 0, read.label, {}, read.described)};
       }};
@@ -303,7 +304,7 @@ void row_scope::decide_members(plan& out) const {
       if (const auto* member = member_searched_for_empty_text(test))
         keeps_text.insert_range(fields_behind(*member));
   });
-  const auto otherwise = out.ends || out.revises_results() ? empty_text::by_other_values : empty_text::text;
+  const auto otherwise = out.tree ? empty_text::by_other_values : empty_text::text;
   for (size_t source = 0; source < out.sources.size(); ++source)
     for (size_t slot = 0; slot < uses_[source].size(); ++slot) {
       auto& each = out.sources[source].fields[slot];
@@ -348,7 +349,7 @@ expression row_scope::column(const syntax& node) const {
 expression row_scope::padded_star(const syntax& node) const {
   auto out = column(node);
   const auto& description = sources_[node.source].description;
-  if (!description || compiler_.rules() < rule_set::third) return out;
+  if (!description) return out;
   named_values nulls;
   for (const auto& each : description->columns)
     nulls.emplace_back(each.name, value{});
@@ -366,7 +367,7 @@ expression row_scope::arrow(const syntax& node, const syntax& named) const {
                            compiler_);
   const auto slot = slot_of(named);
   out.members = {arrow_uses_.at({named.source, slot})};
-  if (out.of == type::text) return with_parts_of({out}, out, compiler_);
+  if (out.of == type::text) return with_parts_of({out}, out);
   out.described = shared_type_of(sources_[named.source], sources_[named.source].fields[slot]);
   return out;
 }

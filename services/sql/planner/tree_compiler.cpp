@@ -289,7 +289,7 @@ private:
         scope_.define(each, {.of = type::timestamp});
     }
     for (const auto& each : node.results) {
-      out.totals.push_back({each.id(), {each.value, compiler_, true}});
+      out.totals.push_back({each.id(), {each.value, compiler_}});
       scope_.define_as(each, total_column(out.totals.back().of, 0, each.id(), each.column.name));
     }
     return out;

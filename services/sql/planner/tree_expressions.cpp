@@ -1,5 +1,7 @@
 #include "services/sql/planner/tree_expressions.hpp"
 
+#include "schema/base/crypto.hpp"
+#include "schema/base/utf8.hpp"
 #include "services/sql/evaluator/described_members.hpp"
 #include "services/sql/evaluator/json_paths.hpp"
 #include "services/sql/evaluator/json_values.hpp"
@@ -14,6 +16,12 @@
 namespace pessoa::sql {
 
 namespace {
+
+// A record's key may be any bytes, and JSON has only text.
+value spell_binary(value part) {
+  const auto* text = text_in(part);
+  return text == nullptr || is_utf8(*text) ? part : value{"\\x" + to_hex(*text)};
+}
 
 [[noreturn]] void refuse_clock(size_t position) {
   throw refusal{
@@ -152,7 +160,7 @@ expression tree_expressions::compile_part(const syntax& node, const expression& 
           holder.described && out.of == type::member ? find_part(*holder.described, *step) : nullptr)
     out.described = {holder.described, &part->type};
   rows_.trace_part(out, holder.members, *step, !is_arrow);
-  return out.of == type::text ? with_parts_of({out}, out, compiler()) : out;
+  return out.of == type::text ? with_parts_of({out}, out) : out;
 }
 
 std::optional<expression> tree_expressions::compile_planned(const syntax& node) const {
@@ -179,8 +187,7 @@ std::optional<expression> tree_expressions::compile_planned(const syntax& node) 
   return expression{type::member, [arguments, names = node.path](const row& in) {
                       named_values members;
                       for (size_t i = 0; i < arguments.size(); ++i)
-                        check_utf8(members.emplace_back(names[i].name, arguments[i].evaluate(in)).second,
-                                   names[i].name);
+                        members.emplace_back(names[i].name, spell_binary(arguments[i].evaluate(in)));
                       return value{json_tree{object_of(members)}};
                     }};
 }
@@ -235,6 +242,7 @@ void tree_expressions::finish(plan& out) {
   rows_.note_null_tests();
   rows_.decide_members(out);
   out.links = rows_.links();
+  out.operations = compiler().operations();
 }
 
 } // namespace pessoa::sql

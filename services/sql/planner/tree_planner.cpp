@@ -15,7 +15,7 @@ namespace {
 
 // Returns the columns of the keys. `usual_key` gets the expression of a derived one.
 std::vector<syntax> add_keys(const statement& of, bound_query& query, column_registry& registry,
-                             const plan& planned, std::optional<syntax>& usual_key) {
+                             const plan& planned, const plan_options& options, std::optional<syntax>& usual_key) {
   if (const auto given = std::ranges::find(query.results, "_key", &result_item::name); has_key_alias(of)) {
     auto key = given->value;
     query.results.erase(given);
@@ -23,7 +23,7 @@ std::vector<syntax> add_keys(const statement& of, bound_query& query, column_reg
       throw refusal{key.position, "a result needs a value beside its _key", "select a further column"};
     return {key};
   }
-  const auto [usual, full] = derive_key(query.rows, registry, planned);
+  const auto [usual, full] = derive_key(query.rows, registry, planned, options.copies_stored_keys);
   usual_key = usual;
   auto& keys = wrap(query.rows, logical_plan::kind::map).columns;
   std::vector<syntax> out{keys.emplace_back(registry.define(usual, "its key")).column};
@@ -57,7 +57,7 @@ void plan_tree(const statement& of, const plan_options& options, plan& out) {
   auto query = binder{options, registry, out}.bind_statement(of);
   query.rows = push_down(std::move(query.rows), !out.ends);
   std::optional<syntax> usual_key;
-  auto results = out.ends ? std::vector<syntax>{} : add_keys(of, query, registry, out, usual_key);
+  auto results = out.ends ? std::vector<syntax>{} : add_keys(of, query, registry, out, options, usual_key);
   for (size_t i = 0; i < query.results.size(); ++i) {
     const auto& each = query.results[i];
     out.columns.push_back({each.name, {}, each.is_star});

@@ -72,9 +72,7 @@ void add_groups(const plan& from, type_uses& out) {
     out["the key " + grouping.key_texts[i]] = use_of(grouping.keys[i]);
   for (const auto& each : grouping.totals) {
     const auto type = each.of.result_type();
-    // A table takes back each value by the key under which it was added.
-    const auto described = from.sources.front().is_table ? nullptr : each.of.described();
-    out[each.text] = is_typed(type) ? type_record::use{name_of(type)} : use_of(described.get(), true);
+    out[each.text] = is_typed(type) ? type_record::use{name_of(type)} : use_of(each.of.described().get(), true);
   }
 }
 
@@ -135,7 +133,7 @@ struct type_changes {
       : type_changes(before, next, type_record::of(next)) {}
   type_changes(const type_record& before, const plan& next, const type_record& now)
       : stored(find_change(before.stored, now.stored)),
-        column(next.sources.front().is_table || now.stored.empty()
+        column(now.stored.empty()
                    ? ""
                    : find_change(before.columns, now.columns)) {}
 
@@ -143,7 +141,7 @@ struct type_changes {
 };
 
 client::error refuse_change(const earlier_run& earlier, const plan& next, const std::string& name) {
-  const auto before = earlier.types.stored.at(name).form, now = type_record::of(next).stored.at(name).form;
+  const auto before = earlier.types->stored.at(name).form, now = type_record::of(next).stored.at(name).form;
   const auto words = [](const std::string& form) {
     return form.empty() ? "values without a description" : form;
   };
@@ -159,7 +157,7 @@ client::error refuse_change(const earlier_run& earlier, const plan& next, const 
 
 client::result<std::shared_ptr<const plan>> check_changes(const earlier_run& earlier,
                                                           std::shared_ptr<const plan> next) {
-  const type_changes changes{earlier.types, *next};
+  const type_changes changes{*earlier.types, *next};
   if (!changes.stored.empty()) return refuse_change(earlier, *next, changes.stored);
   if (changes.column.empty() || earlier.had_other_statement) return next;
   auto warned = std::make_shared<plan>(*next);
@@ -188,10 +186,10 @@ std::shared_ptr<const plan> with_stored_definitions(const earlier_run& earlier, 
 client::result<std::shared_ptr<const plan>>
 plan_with_stored_types(const earlier_run& earlier, const statement& parsed, plan_options options) {
   auto next = make_plan(parsed, options);
-  if (next ? !type_changes{earlier.types, **next}.any() : earlier.had_other_statement) return next;
+  if (next ? !type_changes{*earlier.types, **next}.any() : earlier.had_other_statement) return next;
   if (!earlier.has_committed()) return next;
   for (const auto& [topic, description] : options.descriptions)
-    if (!earlier.types.typed_topics.contains(topic)) {
+    if (!earlier.types->typed_topics.contains(topic)) {
       options.untyped_topics.insert(topic);
       options.warnings.push_back(
           joined("the query began before topic ", topic,
@@ -202,6 +200,15 @@ plan_with_stored_types(const earlier_run& earlier, const statement& parsed, plan
     }
   if (!options.untyped_topics.empty()) next = make_plan(parsed, options);
   return next ? check_changes(earlier, std::move(*next)) : next;
+}
+
+client::result<void> check_same_meaning(const plan& next, const statement& parsed) {
+  const auto changed = find_changed_results(next.operations, parsed);
+  if (!changed) return {};
+  return query_failure{ec::invalid_config,
+                       "the query's results would differ from those of release 0.6: " + changed->cause,
+                       changed->remedy}
+      .why;
 }
 
 } // namespace
@@ -250,22 +257,23 @@ std::string type_record::digest_of_state() const {
   return forms.empty() ? forms : digest_of(forms);
 }
 
-std::string type_record::digest_of_results() const {
-  auto typed = columns;
-  std::erase_if(typed, [](const auto& each) { return each.second.form.empty(); });
-  return typed.empty() ? std::string{} : digest_of(encode_uses(typed).text);
-}
-
-client::result<std::shared_ptr<const plan>> make_plan_after(const earlier_run& earlier,
-                                                            const statement& parsed, plan_options options) {
+client::result<std::shared_ptr<const plan>> make_plan_after(earlier_run earlier, const statement& parsed,
+                                                            plan_options options) {
+  if (auto view = make_plan(parsed, options); view && (*view)->is_view()) {
+    if (!earlier.types || !earlier.types->divides_integers) PESSOA_CHECK(check_same_meaning(**view, parsed));
+    return view;
+  }
+  if (!earlier.types) {
+    auto untyped = options;
+    untyped.untyped_topics.insert_range(topics_of(parsed));
+    PESSOA_TRY(const auto former, make_plan(parsed, untyped));
+    earlier.types = type_record::of(*former);
+    earlier.types->divides_integers = false;
+  }
   PESSOA_TRY(const auto next, plan_with_stored_types(earlier, parsed, std::move(options)));
-  if (const auto changed =
-          earlier.types.divides_integers ? std::nullopt : find_changed_results(next->operations, parsed);
-      changed && earlier.has_committed())
-    return query_failure{ec::invalid_config,
-                         "the query's results would differ from those of release 0.6: " + changed->cause,
-                         changed->remedy}
-        .why;
+  if (const auto same = check_same_meaning(*next, parsed);
+      !same && !earlier.types->divides_integers && earlier.has_committed())
+    return same.error();
   return with_stored_definitions(earlier, *next);
 }
 

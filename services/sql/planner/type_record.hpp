@@ -1,7 +1,6 @@
 // The types that a run of a continuous query has taken from descriptions, and the plan that may follow that run.
 //
-// Keys, and the least and greatest values of a stream, are stored in a form that depends on their types. A query that reads
-// its table again can take any other change. docs/reference/sql.md
+// Keys, and the least and greatest values of a stream, are stored in a form that depends on their types. docs/reference/sql.md
 #pragma once
 
 #include "services/sql/planner/planner.hpp"
@@ -26,12 +25,10 @@ struct type_record {
 
   // Workers can share their state only if this is equal. Empty if no description matters to it.
   [[nodiscard]] std::string digest_of_state() const;
-  // Changes whenever a description changes the results. Empty if none matters to them.
-  [[nodiscard]] std::string digest_of_results() const;
 };
 
 struct earlier_run {
-  type_record types;
+  std::optional<type_record> types; // none: it has computed without descriptions
   bool had_other_statement = false;
   std::function<bool()> has_committed; // asked only if the types have changed
   std::string reset_commands;
@@ -41,7 +38,7 @@ struct earlier_run {
 // A description that has appeared since is left out, with a warning, if the query cannot go on with it.
 // Errors: those of make_plan(); invalid_config if the stored state has other types, or if the results of
 // an earlier release would change.
-client::result<std::shared_ptr<const plan>> make_plan_after(const earlier_run& earlier,
+client::result<std::shared_ptr<const plan>> make_plan_after(earlier_run earlier,
                                                             const statement& parsed, plan_options options);
 
 } // namespace pessoa::sql

@@ -33,11 +33,8 @@ void align_window(const syntax& call, const expression_compiler& compiler, windo
   };
   const auto size = span_of(call.arguments[1]);
   const bool counts_days = size.clock_micros() == 0 && span_of(call.arguments.back()).clock_micros() == 0;
-  if (counts_days && compiler.rules() >= rule_set::second)
+  if (counts_days)
     window.has_local_days = true;
-  else if (counts_days)
-    warnings.push_back("this query keeps its windows, which begin at midnight UTC; for the days of "
-                       + zone.name() + ", run it with a new --name and a new topic");
   else if (auto warning = types::warn_of_utc_windows(zone, window.advance_ms))
     warnings.push_back(std::move(*warning));
   else if (size.days != 0 && zone.offset_range_micros() != 0)

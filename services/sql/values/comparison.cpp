@@ -125,11 +125,11 @@ value sort_key(const value& member, const types::time_zone& zone) {
   return member;
 }
 
-bool are_equal_members(const value& a, const value& b, bool converts_codes) {
+bool are_equal_members(const value& a, const value& b) {
   if (const auto* respelt = std::get_if<respelt_text>(&a))
-    return are_equal_members(b, respelt->text->own, converts_codes)
-           || are_equal_members(b, respelt->text->normal, converts_codes);
-  if (std::holds_alternative<respelt_text>(b)) return are_equal_members(b, a, converts_codes);
+    return are_equal_members(b, respelt->text->own)
+           || are_equal_members(b, respelt->text->normal);
+  if (std::holds_alternative<respelt_text>(b)) return are_equal_members(b, a);
   if (a.index() == b.index() && !std::holds_alternative<json_number>(a)) return compare(a, b) == 0;
   const auto *left = text_in(a), *right = text_in(b);
   if (left == nullptr) return right != nullptr && types::parse_boolean(*right) == std::get<bool>(a);
@@ -138,7 +138,7 @@ bool are_equal_members(const value& a, const value& b, bool converts_codes) {
   if (!first || !second) return false;
   const bool has_code = (!first->is_plain && std::holds_alternative<std::string>(a))
                         || (!second->is_plain && std::holds_alternative<std::string>(b));
-  return (converts_codes || !has_code) && decimal{*first}.compare(decimal{*second}) == 0;
+  return !has_code && decimal{*first}.compare(decimal{*second}) == 0;
 }
 
 std::optional<int> compare_members(const value& a, const value& b, const types::time_zone& zone) {

@@ -19,9 +19,8 @@ bool has_finer_digits(std::string_view time);
 // The length of a plain number from its point on.
 size_t scale_of(std::string_view number);
 
-// Both require: neither is NULL. Text equals a JSON number only if their keys in a join do, so "007" is not 7, unless
-// `converts_codes` asks for the rules before the third.
-bool are_equal_members(const value& a, const value& b, bool converts_codes);
+// Both require: neither is NULL. Text equals a JSON number only if their keys in a join do, so "007" is not 7.
+bool are_equal_members(const value& a, const value& b);
 // None if one is empty text and the other is not text. Throws data_error for other kinds that differ.
 std::optional<int> compare_members(const value& a, const value& b, const types::time_zone& zone);
 

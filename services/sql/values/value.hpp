@@ -48,7 +48,7 @@ struct json_tree {
 };
 
 // A member's string that stands for a number or a time, and has a normal spelling other than its own, as "5.00" has "5".
-// Keys and equality go by that one. See plan::matches_spellings(). Results have the string again.
+// Keys and equality go by that one. See member_spellings.hpp. Results have the string again.
 // A key can also be such an object or array (composites.hpp).
 struct respelt_text {
   struct spellings {

@@ -289,6 +289,13 @@ std::string changelog_topic(const std::string& application, const std::string& n
   return application + "." + name + ".changelog";
 }
 
+bool plan::may_drop_records() const {
+  return uses_event_time || std::ranges::any_of(graph.nodes, [](const auto& each) {
+           const auto* source = std::get_if<detail::source_node>(&each.kind);
+           return source != nullptr && source->may_drop;
+         });
+}
+
 bool is_internal_topic_of(const std::string& application, const std::string& topic) {
   if (!topic.starts_with(application + ".")) return false;
   const auto dot = topic.find('.', application.size() + 1);

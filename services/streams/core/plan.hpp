@@ -65,6 +65,8 @@ struct plan {
 
   [[nodiscard]] const std::string& application() const { return graph.application; }
   [[nodiscard]] const named_part* find(const std::string& name) const;
+  // As late or unmatched ones, which become dead letters under every policy.
+  [[nodiscard]] bool may_drop_records() const;
 };
 
 // Whether the records of a stage reach this output topic, also through repartitions.

@@ -79,6 +79,10 @@ void task_context::reject(ec code, std::string reason, error_reason cause) {
   if (is_counted(counts.bad)) return;
   count(counts.bad);
   counts.last_bad_reason = reason;
+  if (options.on_bad_record == bad_record_policy::dead_letter) keep_dropped(reason);
+}
+
+void task_context::keep_dropped(const std::string& reason) {
   if (const auto record = provenance_for_letters()) write_dead_letter(*record, reason);
 }
 
@@ -90,8 +94,8 @@ void task_context::reject_undecodable(const std::string& reason) {
 }
 
 void task_context::note_late(bool is_handled) {
-  if (const auto record = provenance_for_letters(); record && !is_handled && !is_counted(counts.late))
-    write_dead_letter(*record, "it is late: event time had moved on by more than the grace");
+  if (!is_handled && !is_counted(counts.late))
+    keep_dropped("it is late: event time had moved on by more than the grace");
   count(counts.late);
   counts.last_late_place.clear();
   if (original == nullptr || !stage().inputs[present.input].written_by) return;
@@ -115,7 +119,7 @@ std::string task_context::describe_late(const record_counts& of) const {
 }
 
 std::optional<provenance> task_context::provenance_for_letters() const {
-  if (options.on_bad_record != bad_record_policy::dead_letter || original == nullptr) return std::nullopt;
+  if (original == nullptr) return std::nullopt;
   return stage().inputs[present.input].written_by ? provenance::carried_by(*original)
                                                   : provenance::of(*original);
 }

@@ -66,9 +66,11 @@ public:
   void reject(ec code, std::string reason, error_reason cause);
   // Likewise, for the exception of a source's decoder.
   void reject_undecodable(const std::string& reason);
-  // Counts the record in hand as late. Unless the application handles it, it becomes a dead letter under that policy.
+  // Counts the record in hand as late. Unless the application handles it, it becomes a dead letter.
   void note_late(bool is_handled);
-  // Of the record in hand. None unless there is one, and the policy is to keep dead letters.
+  // Makes the record in hand a dead letter.
+  void keep_dropped(const std::string& reason);
+  // Of the record in hand, if there is one.
   [[nodiscard]] std::optional<provenance> provenance_for_letters() const;
   // Whether an operator with state can take a record with this key and value. Counts or rejects it otherwise.
   bool admits(const std::optional<std::string_view>& key, const void* value);

@@ -112,6 +112,7 @@ void task_input::process_next() {
     ++context_.counts.read;
     context_.has_own_time = head_->time != record.timestamp_ms;
     if (head_->is_unmatched) ++context_.counts.unmatched;
+    if (!head_->drop_reason.empty()) context_.keep_dropped(head_->drop_reason);
     if (head_->value) {
       time_ = std::max(time_, head_->time);
       quiet_since_.reset();

@@ -1,8 +1,6 @@
 #include "services/streams/worker/reporter.hpp"
 
 #include "client/worker/record_writer.hpp"
-#include "pessoa/streams/join_changes.hpp"
-#include "services/streams/core/statement_tag.hpp"
 #include "services/streams/status/judgement.hpp"
 #include "services/streams/worker/reports_topic.hpp"
 
@@ -18,16 +16,6 @@ using std::chrono::seconds;
 constexpr duration counts_interval = seconds{5}, last_report_time_max = seconds{5},
                    settling_time = seconds{3}, report_retry_pause = seconds{1}, refusal_pause = seconds{600};
 
-reported_statement statement_of(const plan& of, const settings& options) {
-  const auto checksum = of.graph.tags.find(statement_tag);
-  auto out =
-      reported_statement::of(options.statement, checksum == of.graph.tags.end() ? "" : checksum->second);
-  for (const auto& each : of.stages)
-    for (const auto& input : each.inputs)
-      out.inputs.insert(input.topic);
-  return out;
-}
-
 // Whether a worker that joins now has yet to show that the last error is past.
 bool follows_error(const application_reports& reports, client::group_description group) {
   // Workers that start together do not speak for each other.
@@ -36,29 +24,16 @@ bool follows_error(const application_reports& reports, client::group_description
   return status.condition != condition::stalled && status.last_error && !status.last_error->is_past;
 }
 
-std::optional<error> find_stalled_join(const plan& of) {
-  for (const auto& each : of.graph.nodes)
-    if (const auto* rows = std::get_if<detail::row_node>(&each.kind); rows != nullptr && rows->joins)
-      if (const auto reason = rows->joins->stall(); !reason.empty())
-        return with_remedy(ec::timed_out, "the joined tables cannot be followed: " + reason,
-                           "end any open transaction that it names, or see: pessoa cluster health");
-  return std::nullopt;
-}
-
 } // namespace
 
 reporter::reporter(cluster_access& cluster, const client::group_engine& group,
-                   const std::shared_ptr<const plan>& of, settings options)
-    : cluster_(cluster), group_(group), plan_(of), options_(std::move(options)) {}
+                   std::string application, reported_statement statement, settings options)
+    : cluster_(cluster), group_(group), application_(std::move(application)), statement_(std::move(statement)), options_(std::move(options)) {}
 
 void reporter::start(const client::known_topic& home) {
   home_ = home.info;
   own_.since_ms = cluster_.core()->wall().value();
-  if (plan_->find(std::string{reports_name}) == nullptr)
-    life_.emplace(keep_reporting());
-  else
-    options_.log(
-        joined("warning: this worker leaves no reports, because an operator is named ", reports_name));
+  life_.emplace(keep_reporting());
 }
 
 void reporter::poll() {
@@ -86,7 +61,6 @@ void reporter::observe() {
   }
   if (const auto& trouble = cluster_.lasting_trouble(); !stall && !trouble.empty())
     stall = with_remedy(ec::timed_out, "the input cannot be read: " + trouble, "pessoa cluster health");
-  if (!stall) stall = find_stalled_join(*plan_);
   has_worked_ = has_worked_ || (works && !stall);
   if (stall) {
     // The cause may differ from one attempt to the next.
@@ -106,7 +80,7 @@ void reporter::change_state(condition state, const std::optional<error>& cause) 
   if (cause) {
     own_.error = make_reported_error(*cause, now);
     own_.error->ended_worker = state == condition::failed;
-    own_.error->statement = statement_of(*plan_, options_).text;
+    own_.error->statement = statement_.text;
     unwritten_error_ = own_.error;
   }
   ++version_;
@@ -157,7 +131,7 @@ routine<void> reporter::keep_reporting() {
     is_refused_ = is_permanent(why) && why.code != ec::unknown_topic && why.code != ec::unknown_topic_id;
     if (is_refused_ && !std::exchange(has_warned, true))
       options_.log(joined("warning: this worker cannot leave its reports in topic ",
-                          reports_topic(plan_->application()),
+                          reports_topic(application_),
                           ", so 'pessoa streams describe' will not show its errors: ", to_string(why)));
     PESSOA_AWAIT_CHECK(cluster_.sleep(is_refused_ ? refusal_pause : report_retry_pause));
     is_refused_ = false;
@@ -170,9 +144,8 @@ routine<void> reporter::keep_reporting() {
 
 // Ends only with an error.
 routine<void> reporter::report() {
-  const auto& application = plan_->application();
-  PESSOA_AWAIT_TRY(auto stored, open_reports(cluster_, application, home_, options_.replicas));
-  PESSOA_AWAIT_TRY(auto others, look_at_group(cluster_, application));
+  PESSOA_AWAIT_TRY(auto stored, open_reports(cluster_, application_, home_, options_.replicas));
+  PESSOA_AWAIT_TRY(auto others, look_at_group(cluster_, application_));
   while (member_.empty())
     PESSOA_AWAIT_CHECK(cluster_.yield());
   stored.workers.erase(member_);
@@ -182,8 +155,7 @@ routine<void> reporter::report() {
     change_state(condition::restarting);
   // Later, this worker's own series could be taken for one that no task continues.
   auto first_records = written_member_.empty() ? tidy_reports(stored, others) : std::vector<client::record>{};
-  if (const auto statement = statement_of(*plan_, options_); stored.statement != statement)
-    first_records.push_back(application_reports::statement_record(statement));
+  if (stored.statement != statement_) first_records.push_back(application_reports::statement_record(statement_));
 
   client::record_writer writer{cluster_};
   for (;;) {
@@ -192,7 +164,7 @@ routine<void> reporter::report() {
     client::group_description group;
     const bool names_peers = own_.state == condition::stopped && version_ != written_version_;
     if (names_peers) {
-      PESSOA_AWAIT_TRY(group, look_at_group(cluster_, application));
+      PESSOA_AWAIT_TRY(group, look_at_group(cluster_, application_));
     }
     const auto version = version_;
     const auto member = member_;
@@ -210,7 +182,7 @@ routine<void> reporter::report() {
       records.push_back(std::move(each));
     for (auto& each : collect_counts(stored))
       records.push_back(std::move(each));
-    PESSOA_AWAIT_CHECK(writer.write(reports_topic(application), std::move(records)));
+    PESSOA_AWAIT_CHECK(writer.write(reports_topic(application_), std::move(records)));
     written_member_ = member;
     written_version_ = version;
     if (version == version_) unwritten_error_.reset();

@@ -3,12 +3,10 @@
 // It works beside the tasks, and never holds them up or fails them. Only the worker's end waits for it, for a few seconds.
 #pragma once
 
-#include "services/streams/core/plan.hpp"
 #include "services/streams/status/application_reports.hpp"
 #include "services/streams/worker/task_report.hpp"
 
 #include <map>
-#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -18,8 +16,8 @@ namespace pessoa::streams {
 class reporter {
 public:
   // `cluster` and `group` outlive it. `options` have a log.
-  reporter(cluster_access& cluster, const client::group_engine& group, const std::shared_ptr<const plan>& of,
-           settings options);
+  reporter(cluster_access& cluster, const client::group_engine& group, std::string application,
+           reported_statement statement, settings options);
 
   [[nodiscard]] task_findings& findings() { return findings_; }
   [[nodiscard]] bool was_member() const { return !member_.empty(); }
@@ -43,7 +41,8 @@ private:
 
   cluster_access& cluster_;
   const client::group_engine& group_;
-  std::shared_ptr<const plan> plan_;
+  std::string application_;
+  reported_statement statement_;
   settings options_;
   client::topic_info home_;
   task_findings findings_;

@@ -15,17 +15,27 @@
 
 namespace pessoa::streams {
 
-class task_report;
+// What the reporter asks a task.
+class watched_task {
+public:
+  // It has been open for a while, so it has passed the record at which an earlier worker may have failed.
+  [[nodiscard]] virtual bool works() const = 0;
+  // Why it has got nowhere for longer than a failover takes, if that is so.
+  [[nodiscard]] virtual std::optional<error> find_stall() const = 0;
+
+protected:
+  ~watched_task() = default;
+};
 
 // The tasks fill this in for the reporter.
 struct task_findings {
-  std::map<std::string, const task_report*> tasks;     // by name
+  std::map<std::string, const watched_task*> tasks;     // by name
   std::map<std::string, problem_counts> latest_counts; // of the series that have changed; by id
   missing_causes latest_causes;                        // since they were last collected
   latest_records latest_times;                         // likewise
 };
 
-class task_report {
+class task_report final : public watched_task {
 public:
   // `findings` and `cluster` outlive it.
   task_report(task_findings& findings, const cluster_access& cluster, std::string name, size_t stage,
@@ -43,10 +53,8 @@ public:
   // The task goes back to its last commit, and tries again.
   void note_failure(const error& why);
 
-  // It has been open for a while, so it has passed the record at which an earlier worker may have failed.
-  [[nodiscard]] bool works() const;
-  // Why it has got nowhere for longer than a failover takes, if that is so.
-  [[nodiscard]] std::optional<error> find_stall() const;
+  [[nodiscard]] bool works() const override;
+  [[nodiscard]] std::optional<error> find_stall() const override;
 
 private:
   void publish_counts();

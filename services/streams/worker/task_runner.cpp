@@ -290,7 +290,7 @@ void task_runner::report(const session& at, const record_counts& counts) {
   };
   const bool keeps = worker_.options.on_bad_record == bad_record_policy::dead_letter;
   tell(counts.late, "late records", totals.late_records,
-       keeps ? "; see the dead letters in " + worker_.of->dead_letter_topic : "");
+       "; see the dead letters in " + worker_.of->dead_letter_topic);
   tell(counts.nulls, "records skipped for a null key or value", totals.null_records);
   tell(counts.bad, keeps ? "bad records sent to " + worker_.of->dead_letter_topic : "bad records skipped",
        totals.bad_records, ": " + counts.last_bad_reason);

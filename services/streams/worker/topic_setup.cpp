@@ -48,20 +48,13 @@ public:
     PESSOA_AWAIT_TRY(const auto partitions, find_inputs());
     PESSOA_CO_TRY(layout_.task_counts, count_tasks(plan_, partitions));
     const auto record_topic = topology_topic(plan_.application());
-    PESSOA_AWAIT_TRY(const auto home, ensure_topic(cluster_, internal_topic(record_topic, 1, true)));
-    if (home.topic.info.mirror && home.topic.info.restoring)
-      co_return with_remedy(ec::invalid_config,
-                            "topic " + record_topic + " is a mirror that is not promoted yet",
-                            "run the application on the source until 'pessoa mirror promote'");
-    const client::record_visitor apply = [this](const auto& record) { return recorded_.apply(record); };
-    PESSOA_AWAIT_CHECK(read_up_to(cluster_, home.topic, 0, std::nullopt, apply));
-    layout_.topology_topic = home.topic;
+    PESSOA_AWAIT_TRY(const auto home, open_topology(cluster_, plan_.application(), options_.replicas, recorded_));
+    layout_.topology_topic = home;
     wanted_ = topology_record::of(plan_, layout_.task_counts);
     PESSOA_CO_CHECK(recorded_.check_successor(wanted_, plan_));
     PESSOA_AWAIT_CHECK(check_statement());
-    wanted_.allows_provenance =
-        options_.on_bad_record == bad_record_policy::dead_letter && !plan_.marked.empty();
-    home_is_restored_ = home.topic.info.restore_source != 0;
+    wanted_.allows_provenance = !plan_.marked.empty();
+    home_is_restored_ = home.info.restore_source != 0;
     PESSOA_CO_CHECK(check_inputs());
     if (recorded_.stages.empty() && !plan_.names.empty()) PESSOA_AWAIT_CHECK(warn_of_restored_offsets());
     for (const auto& part : plan_.names) {
@@ -71,8 +64,8 @@ public:
         PESSOA_AWAIT_CHECK(ensure_internal(part, changelog_topic(plan_.application(), part.name), true));
       if (!part.is_recorded) wanted_.names.erase(part.name);
     }
-    if (!recorded_.names.empty()) PESSOA_CO_CHECK(check_restored_together(home.topic.info));
-    PESSOA_AWAIT_CHECK(ensure_outputs(home.topic.info));
+    if (!recorded_.names.empty()) PESSOA_CO_CHECK(check_restored_together(home.info));
+    PESSOA_AWAIT_CHECK(ensure_outputs(home.info));
     for (const auto& each : plan_.stages)
       for (const auto& input : each.inputs)
         if (!each.has_rows && reads_table_again(input)) PESSOA_AWAIT_CHECK(check_lost_offsets(input.topic));
@@ -400,7 +393,7 @@ private:
           options_.log("the output topic " + name
                        + " was not restored with the application, so it may lack or repeat results");
       }
-    if (options_.on_bad_record == bad_record_policy::dead_letter)
+    if (options_.on_bad_record == bad_record_policy::dead_letter || plan_.may_drop_records())
       PESSOA_AWAIT_CHECK(ensure_topic(cluster_, internal_topic(plan_.dead_letter_topic, 1, false)));
     co_return result<void>{};
   }
@@ -441,6 +434,18 @@ private:
 };
 
 } // namespace
+
+routine<client::known_topic> open_topology(cluster_access& cluster, std::string application,
+                                           std::optional<int32_t> replicas, topology_record& recorded) {
+  const client::new_topic wanted{topology_topic(application), 1, replicas, internal_settings(true)};
+  PESSOA_AWAIT_TRY(const auto home, ensure_topic(cluster, wanted));
+  if (home.topic.info.mirror && home.topic.info.restoring)
+    co_return with_remedy(ec::invalid_config, "topic " + wanted.name + " is a mirror that is not promoted yet",
+                          "run the application on the source until 'pessoa mirror promote'");
+  const client::record_visitor apply = [&recorded](const auto& record) { return recorded.apply(record); };
+  PESSOA_AWAIT_CHECK(read_up_to(cluster, home.topic, 0, std::nullopt, apply));
+  co_return home.topic;
+}
 
 routine<topic_layout> set_up_topics(cluster_access& cluster, const plan& of, const settings& options) {
   topic_preparation preparation{cluster, of, options};

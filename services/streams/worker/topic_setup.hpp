@@ -4,6 +4,7 @@
 #include "pessoa/streams/settings.hpp"
 #include "services/streams/core/plan.hpp"
 #include "services/streams/worker/client_parts.hpp"
+#include "services/streams/worker/topology_record.hpp"
 
 namespace pessoa::streams {
 
@@ -27,5 +28,9 @@ routine<void> check_recorded_statement(cluster_access& cluster, const plan& of, 
 // Whether a topic that the set-up found is gone, or was created again. False while the cluster does not answer, and for
 // a new output of a stream, which needs none of the earlier results.
 routine<bool> was_deleted(cluster_access& cluster, const topic_layout& layout, std::string topic);
+
+// Creates the topic APP.topology if it is missing, and reads it.
+routine<client::known_topic> open_topology(cluster_access& cluster, std::string application,
+                                           std::optional<int32_t> replicas, topology_record& recorded);
 
 } // namespace pessoa::streams

@@ -29,6 +29,10 @@ struct recorded_output {
   friend bool operator==(const recorded_output&, const recorded_output&) = default;
 };
 
+// The one name of a live view (services/view/), which has a single task and no operators of this library.
+inline constexpr const char* view_name = "view";
+inline constexpr const char* view_definition = "a live view, which needs release 0.7";
+
 struct topology_record {
   std::map<std::string, recorded_name> names;
   std::vector<recorded_stage> stages;
@@ -41,6 +45,10 @@ struct topology_record {
 
   // Without topic ids.
   static topology_record of(const plan& from, const std::vector<int32_t>& task_counts);
+
+  [[nodiscard]] bool is_view() const {
+    return names.contains(view_name) && names.at(view_name).definition == view_definition;
+  }
 
   // Errors: invalid_config; unsupported_version, for a record of a newer release.
   result<void> apply(const client::received& record);

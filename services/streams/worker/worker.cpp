@@ -2,6 +2,7 @@
 
 #include "schema/base/shell_word.hpp"
 #include "schema/error_reasons.hpp"
+#include "services/streams/core/statement_tag.hpp"
 #include "services/streams/core/remedies.hpp"
 #include "services/streams/worker/output_sharing.hpp"
 #include "services/streams/worker/table_topics.hpp"
@@ -36,6 +37,16 @@ client::client_config config_for_tasks(const worker_options& options) {
   return config;
 }
 
+reported_statement statement_of(const plan& of, const settings& options) {
+  const auto checksum = of.graph.tags.find(statement_tag);
+  auto out =
+      reported_statement::of(options.statement, checksum == of.graph.tags.end() ? "" : checksum->second);
+  for (const auto& each : of.stages)
+    for (const auto& input : each.inputs)
+      out.inputs.insert(input.topic);
+  return out;
+}
+
 } // namespace
 
 result<std::unique_ptr<worker>> worker::create(const std::shared_ptr<client::engine>& core,
@@ -47,7 +58,7 @@ result<std::unique_ptr<worker>> worker::create(const std::shared_ptr<client::eng
 worker::worker(const std::shared_ptr<client::engine>& core, state_directory directory, worker_options options)
     : cluster_(core, config_for_tasks(options)), directory_(std::move(directory)),
       group_(core, std::make_shared<client::group_engine>(core, cluster_.config(), cluster_.waker())),
-      reporter_(cluster_, *group_.shared(), options.of, options.given),
+      reporter_(cluster_, *group_.shared(), options.of->application(), statement_of(*options.of, options.given), options.given),
       context_{options.of, std::move(options.given), options.idle_after,  options.steps_per_turn, cluster_,
                directory_, *group_.shared(),         reporter_.findings()},
       swept_at_(core->now()), life_(live()) {}
@@ -105,7 +116,11 @@ routine<void> worker::live() {
   }
   cluster_.core()->loop().post([group = group_.shared(), bundles] { group->subscribe_bundles(bundles); });
   joined_ = true;
-  reporter_.start(context_.layout.topology_topic);
+  if (context_.of->find(std::string{reports_name}) == nullptr)
+    reporter_.start(context_.layout.topology_topic);
+  else
+    context_.options.log(
+        joined("warning: this worker leaves no reports, because an operator is named ", reports_name));
 
   auto watch = watch_unassigned_inputs();
   auto sharing = share_outputs_after_upgrade(cluster_, context_.layout.outputs_before_upgrade,

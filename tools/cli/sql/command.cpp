@@ -2,8 +2,8 @@
 
 #include "schema/base/joined.hpp"
 #include "schema/internal_topics.hpp"
+#include "schema/ownership_offsets.hpp"
 #include "schema/topic_config.hpp"
-#include "services/connect/runtime/definition.hpp"
 #include "services/formats/input_source.hpp"
 #include "services/formats/text_encoding.hpp"
 #include "services/program/needed_rights.hpp"
@@ -66,7 +66,7 @@ std::optional<std::string> find_contradiction(const sql_options& o, program::com
   if (auto why = o.schemas.find_contradiction()) return why;
   if (inserts) return std::nullopt;
   for (const char* flag : {"--name", "--commit-interval", "--state-dir", "--replicas", "--metrics-listen",
-                           "--encode", "--encode-keys"})
+                           "--encode", "--encode-keys", "--drop-unmatched"})
     if (app.given(flag)) return std::string{flag} + " needs INSERT INTO";
   if (o.continuous.worker.settings.on_bad_record == streams::bad_record_policy::dead_letter)
     return "--on-bad-record dead-letter needs INSERT INTO: a SELECT writes nothing";
@@ -137,15 +137,9 @@ void add_own_rights(const sql::statement& statement, const std::string& applicat
     add_tasks(repartition);
   }
   std::ranges::for_each(sql::topics_of(statement), add_tasks);
-}
-
-void add_view_rights(const std::string& name, const std::string& target, program::needed_rights& into) {
-  into.add_input(target); // it is compared with the results
-  const auto home = connect::state_topic_of(name);
-  into.add_own(resource_kind::topic, home);
-  into.add_own(resource_kind::topic, connect::dead_letter_topic_of(name));
-  into.add_own(resource_kind::group, home);
-  into.add_own(resource_kind::transactional_id, home + ".0");
+  const auto view_state = joined(application, view_state_suffix);
+  add_topic(view_state);
+  into.add_own(resource_kind::transactional_id, view_state + ".0");
 }
 
 int print_rights(const sql::statement& statement, const sql_options& o, program::console& term) {
@@ -158,8 +152,7 @@ int print_rights(const sql::statement& statement, const sql_options& o, program:
     rights.add_output(names.emplace_back(*statement.target));
     const auto application = names.emplace_back(application_of(o.continuous, *statement.target));
     add_own_rights(statement, application, rights);
-    if (sql::needs_view(statement))
-      add_view_rights(view_name_of(o.continuous, *statement.target), *statement.target, rights);
+    rights.add_input(*statement.target); // a view compares it with its results
   }
   for (const auto& name : names)
     if (const auto valid = check_topic_name(name); !valid)
@@ -193,20 +186,20 @@ int run_statement(program::console& term, const sql_options& o, program::command
   const auto decoding = schemas::open_decoding(o.schemas, *cluster, term);
   if (!decoding)
     return program::fail(term, report_failed_start(*cluster, target, continuous, decoding.error()));
-  query::query_setup setup{
-      .zone = o.zone, .is_continuous = target || o.follows, .rules = continuous.rules, .decoding = *decoding};
-  const bool is_view = target && (sql::needs_view(*parsed) || has_run_as_view(*cluster, *target, continuous));
-  if (is_view && !continuous.is_new && !continuous.has_changed && sql::has_key_alias(*parsed))
+  const auto prefers = target ? prefers_view(*cluster, *parsed, continuous) : client::result<bool>{false};
+  if (!prefers) return program::fail_at_runtime(term, prefers.error());
+  query::query_setup setup{.zone = o.zone,
+                           .is_continuous = target || o.follows,
+                           .decoding = *decoding,
+                           .is_view = *prefers,
+                           .copies_stored_keys = target && decoding->parts.keys && !o.schemas.encode.keys};
+  if (continuous.follows_earlier_release() && !continuous.has_changed() && sql::has_key_alias(*parsed))
     return term.refuse(program::exit_failed,
                        "AS _key now sets the key, so the results of this query would change",
                        "to keep the member _key, leave out AS _key, and list the names as in INSERT INTO t "
                        "(n, _key) SELECT ...");
-  if (is_view) {
-    setup.is_view = true;
-    setup.rules = sql::rule_set::current;
-  }
   const query_planner plan = [&](const continuous_options& recalled) {
-    if (target && !is_view) setup.earlier = recall_types(*cluster, *target, recalled);
+    if (target && !recalled.earlier.is_view()) setup.earlier = recall_types(*cluster, *target, recalled);
     return query::plan_query(*cluster, *parsed, setup);
   };
   std::optional<program::interrupts> signals; // from the first outage on
@@ -222,7 +215,7 @@ int run_statement(program::console& term, const sql_options& o, program::command
   signals.reset();
   setup.on_registry_outage = {};
   // A new statement that is refused for its text says nothing about the stored query.
-  if (!query && query.error().code == ec::invalid_argument && continuous.has_changed)
+  if (!query && query.error().code == ec::invalid_argument && continuous.has_changed())
     return program::fail(term, query.error());
   if (!query) return program::fail(term, report_failed_start(*cluster, target, continuous, query.error()));
   const auto schemas = schemas::open_encoding(*decoding, o.schemas, term, target.value_or(""));
@@ -235,7 +228,7 @@ int run_statement(program::console& term, const sql_options& o, program::command
                          "the results' schema has a local timestamp, which --time-zone would shift to UTC",
                          "leave out --time-zone, or give the field a timestamp type with a zone");
   if (o.follows && query->plan->tree) return preview_view(*cluster, *query, continuous, plan, term);
-  if (is_view) return run_stored_view(*cluster, *query, *schemas, *target, continuous, plan, term);
+  if (query->plan->is_view()) return run_stored_view(*cluster, *query, *schemas, *target, continuous, plan, term);
   return target || o.follows ? run_continuous(*cluster, *query, *schemas, target, continuous, plan, term)
                              : run_select(*cluster, *query, o, term);
 }
@@ -256,6 +249,8 @@ void add_sql(program::command root, program::invocation& inv) {
   root.add_flag("--follow", o->follows, "Run a SELECT continuously, and print what an INSERT would write");
   root.add_parsed("--grace", o->continuous.grace, program::parse_duration,
                   "How long continuous windows and joins wait for records that are out of order");
+  root.add_flag("--drop-unmatched", o->continuous.drops_unmatched,
+                "A stream's record that finds no row in a joined table does not become a dead letter");
   root.add_text("--name", o->continuous.name, "The application id of an INSERT (sql-TOPIC)");
   root.add_flag("--rights", o->prints_rights,
                 "Print the rights that the statement needs on a secured cluster, and run nothing");
@@ -267,8 +262,7 @@ void add_sql(program::command root, program::invocation& inv) {
       "The dialect is a subset of PostgreSQL's, and JSON members are columns. A compacted topic is a table "
       "of its\n"
       "latest values. A SELECT ends; an INSERT runs until Ctrl-C, exactly once.\n"
-      "With WITH or another nested form it is a view: its steps are 25ms apart, and its dead letters go to "
-      "connect.NAME.dead.\n"
+      "Over tables, or with a nested form such as WITH, it is a view, whose steps are 25ms apart.\n"
       "Examples:\n"
       "  pessoa sql \"SELECT shop, sum(amount) FROM orders WHERE amount > 100 GROUP BY shop ORDER BY 2 "
       "DESC\"\n"

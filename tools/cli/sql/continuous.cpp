@@ -1,14 +1,14 @@
 #include "tools/cli/sql/continuous.hpp"
 
 #include "client/scan.hpp"
-#include "client/worker/topic_access.hpp"
 #include "schema/base/shell_word.hpp"
 #include "schema/error_reasons.hpp"
 #include "services/program/values.hpp"
 #include "services/query/column_loss.hpp"
 #include "services/query/name_check.hpp"
+#include "services/query/regrouping.hpp"
 #include "services/query/schema_watch.hpp"
-#include "services/query/table_topology.hpp"
+#include "services/query/statement_record.hpp"
 #include "services/query/topology.hpp"
 #include "services/streams/core/column_tags.hpp"
 #include "services/streams/core/remedies.hpp"
@@ -31,19 +31,16 @@ constexpr auto quiet_time = 3s, silent_loading_time = 1s, planning_interval_min 
 constexpr std::chrono::milliseconds windowed_row_wait_max = 5s;
 constexpr size_t worker_memory_bytes_min = 16 << 20;
 
-bool has_closing_windows(const sql::plan& plan) {
-  return plan.window() != nullptr && !plan.revises_results();
-}
+bool has_closing_windows(const sql::plan& plan) { return plan.window() != nullptr; }
 
 bool joins_stream_with_tables(const sql::plan& plan) {
-  return plan.sources.size() > 1 && !plan.sources.front().is_table && !plan.stream_join;
+  return plan.sources.size() > 1 && !plan.stream_join;
 }
 
 // The grace of a window is event time, and may be days. A record that waits holds up its partition.
 std::chrono::milliseconds row_wait_of(const sql::plan& plan, const continuous_options& options) {
   if (!options.grace || !joins_stream_with_tables(plan)) return 0ms;
-  if (!has_closing_windows(plan)) return *options.grace;
-  return options.rules >= sql::rule_set::second ? std::min(*options.grace, windowed_row_wait_max) : 0ms;
+  return has_closing_windows(plan) ? std::min(*options.grace, windowed_row_wait_max) : *options.grace;
 }
 
 void warn_of_compacted_target(const client::cluster& cluster, const std::string& target,
@@ -55,37 +52,9 @@ void warn_of_compacted_target(const client::cluster& cluster, const std::string&
           "the keys of their input records");
 }
 
-// Whether the topic has lost records without a tombstone, or is going to.
-client::result<bool> loses_rows(const client::cluster& cluster, const std::string& topic) {
-  PESSOA_TRY(const auto info, cluster.topic(topic));
-  if (client::has_retention(info)) return true;
-  std::vector<client::topic_partition> partitions;
-  for (const auto& each : info.partitions)
-    partitions.push_back({topic, each.index});
-  PESSOA_TRY(const auto asker, create_lone_consumer(cluster, {}));
-  PESSOA_TRY(const auto ranges, asker.offsets_of(partitions));
-  return std::ranges::any_of(ranges, [](const auto& each) { return each.start > 0; });
-}
-
-// Whether an INSERT stores the rows of its first table.
-client::result<bool> stores_rows(const client::cluster& cluster, const sql::plan& plan,
-                                 const continuous_options& options, const std::string& application,
-                                 program::console& term) {
-  if (!plan.sources.front().is_table) return false;
-  if (plan.grouping) return true;
-  const bool joins = plan.sources.size() > 1;
-  // A query over one table that began without stored rows goes on without them, until its statement changes.
-  if (!joins && !options.is_new && !options.has_rows && !options.has_changed) return false;
-  // A reread would delete the results of the lost rows, which may be their only copy.
-  const auto& table = plan.sources.front().topic;
-  PESSOA_TRY(const bool keeps_results, joins ? client::result<bool>{false} : loses_rows(cluster, table));
-  if (keeps_results && options.has_changed)
-    term.warn(
-        "the changed statement applies only to later records, because topic " + table
-        + " loses old rows, whose results must stay; to apply it to the rows that are left, stop the query "
-          "and run: "
-        + command_for("group seek", application, "--to start"));
-  return !keeps_results;
+bool has_definition(const streams::topology_record& earlier, const char* name, const std::string& definition) {
+  const auto found = earlier.names.find(name);
+  return found != earlier.names.end() && (found->second.definition + ';').contains(definition + ';');
 }
 
 // Gives an INSERT that decodes values a source of schemas that notices a newer description. Null for other queries.
@@ -113,23 +82,15 @@ public:
   client::result<void> run(const std::optional<std::string>& target) {
     if (const auto checked = target ? check_columns(*target) : client::result<void>{}; !checked)
       return report_failed_start(cluster_, target, options_, checked.error());
-    const auto revises =
-        target ? stores_rows(cluster_, plan_, options_, application_of(options_, *target), term_)
-               : client::result<bool>{plan_.revises_results()};
-    if (!revises) return report_failed_start(cluster_, target, options_, revises.error());
-    if (const auto loaded = load_tables(*revises); !loaded && !has_newer_schema())
+    if (const auto loaded = load_tables(); !loaded && !has_newer_schema())
       return report_failed_start(cluster_, target, options_, loaded.error());
     if (signals_.raised() || has_newer_schema()) return {};
     if (!target) schemas_.preview_signals = &signals_;
     const std::string application = target ? application_of(options_, *target) : preview_name;
     const auto output = target.value_or(preview_name);
-    if (*revises)
-      topology_ = std::make_unique<query::table_topology>(plan_, flags_.settings.statement, application,
-                                                          output, tables_.get(), schemas_);
-    else
-      topology_ = std::make_unique<query::sql_topology>(
-          plan_, application, output, options_.grace.value_or(0ms), tables_.get(), schemas_);
-    topology_->record_statement(options_.statement, options_.rules);
+    topology_ = std::make_unique<query::sql_topology>(plan_, application, output, options_.grace.value_or(0ms),
+                                                      tables_.get(), schemas_);
+    topology_->record_statement(options_.statement);
     if (target) topology_->tag_descriptions(query_.topics, *target, read_columns_);
     auto ended = target ? insert(*target) : follow();
     report(true);
@@ -140,10 +101,9 @@ public:
   [[nodiscard]] bool has_unchecked_names() const { return checks_names() && records_read_ == 0; }
 
 private:
-  // A query that began under earlier rules only warns, and so does one that goes on with its statement.
+  // A query that goes on with its statement only warns.
   [[nodiscard]] bool checks_names() const {
-    return options_.is_new || options_.has_unchecked_names
-           || (options_.has_changed && options_.rules == sql::rule_set::current);
+    return options_.is_new() || options_.has_unchecked_names || options_.has_changed();
   }
 
   [[nodiscard]] bool has_newer_schema() const {
@@ -151,8 +111,8 @@ private:
   }
 
   client::result<void> check_columns(const std::string& target) {
-    auto columns = sql::compare_read_columns(plan_, options_.read_columns);
-    PESSOA_CHECK(query::report_column_losses(plan_, columns, options_.rules, application_of(options_, target),
+    auto columns = sql::compare_read_columns(plan_, options_.earlier.read_columns);
+    PESSOA_CHECK(query::report_column_losses(plan_, columns, application_of(options_, target),
                                              target, [this](const std::string& text) { term_.warn(text); }));
     read_columns_ = std::move(columns.to_record);
     if (!checks_names()) return {};
@@ -160,11 +120,12 @@ private:
                                      [this] { return !signals_.raised(); });
   }
 
-  client::result<void> load_tables(bool reports_changes) {
-    if (plan_.sources.size() < 2 || plan_.stream_join) return {};
+  client::result<void> load_tables() {
+    if (!joins_stream_with_tables(plan_)) return {};
+    const bool has_inner_join = !std::ranges::all_of(std::span{plan_.sources}.subspan(1), &sql::source_plan::is_left_join);
     const query::followed_tables::options wanted{
-        memory_bytes_, flags_.settings.on_bad_record != streams::bad_record_policy::stop, reports_changes,
-        row_wait_of(plan_, options_)};
+        memory_bytes_, flags_.settings.on_bad_record != streams::bad_record_policy::stop,
+        has_inner_join && !options_.drops_unmatched, row_wait_of(plan_, options_)};
     PESSOA_TRY(tables_, query::followed_tables::start(cluster_, query_, wanted));
     const auto began = steady_clock::now();
     for (bool has_said = false; !tables_->is_loaded() && signals_.wait_for(5ms);) {
@@ -181,7 +142,34 @@ private:
     return failure ? *failure : client::result<void>{};
   }
 
+  // The worker refuses a state with other definitions.
+  [[nodiscard]] client::result<void> migrate_state(const std::string& target) const {
+    const auto& earlier = options_.earlier;
+    const auto rules = query::recorded_rules(earlier.statement);
+    if (rules == 1 && plan_.window() != nullptr && plan_.window()->has_local_days && !earlier.names.empty())
+      return sql::query_failure{ec::invalid_config,
+                                "the stored windows begin at midnight UTC, and windows of days now follow --time-zone",
+                                "to go on with them, write their lengths in hours, as in '24 hours'"}
+          .why;
+    if ((plan_.grouping && !has_definition(earlier, query::totals_name, plan_.grouping->definition))
+        || (plan_.stream_join && !has_definition(earlier, query::matches_name, plan_.stream_join->definition)))
+      return {};
+    const auto application = application_of(options_, target);
+    PESSOA_CHECK(query::regroup(cluster_, plan_, *topology_,
+                                {application, target, rules, options_.grace.value_or(0ms)},
+                                [this](const std::string& text) { term_.say(text); }));
+    if (rules < query::present_rules)
+      term_.say(application + " began under release 0.5 or earlier; later records follow the rules of this one");
+    return {};
+  }
+
   client::result<void> insert(const std::string& target) {
+    if (const auto migrated = options_.follows_earlier_release() ? migrate_state(target) : client::result<void>{}; !migrated)
+      return report_failed_start(cluster_, target, options_, migrated.error());
+    if (const auto& table = plan_.sources.front(); table.is_table && options_.has_changed())
+      term_.warn("the changed statement applies only to later records, because this query copies " + table.topic
+                 + " record by record; to apply it to the rows that are left, stop the query and run: "
+                 + command_for("group seek", application_of(options_, target), "--to start"));
     if (plan_.writes_table()) {
       const auto prepared =
           prepare_table_target(cluster_, query_.topics.front(), target, flags_.settings, term_);
@@ -192,7 +180,6 @@ private:
     std::stop_source stop;
     flags_.settings.on_metrics = [this, &stop](const streams::metrics& now) {
       if (!check_tables()) stop.request_stop();
-      if (tables_) tables_->report_long_wait();
       watch(now.records_read, now.tasks > 0 && now.running_tasks == now.tasks && now.lag == 0);
     };
     flags_.settings.explain_end = [this, &target](const client::result<void>& outcome) {
@@ -269,7 +256,6 @@ private:
   void report(bool at_end) {
     for (const auto& each : topology_->take_warnings(at_end))
       term_.warn(each);
-    if (const auto notice = topology_->take_notice()) term_.say(*notice);
     if (const auto notice = plan_.zone.take_notice()) term_.say(*notice);
   }
 
@@ -284,25 +270,12 @@ private:
   const query::schema_watch* schema_watch_; // may be null
   query::stream_schemas schemas_;
   std::unique_ptr<query::followed_tables> tables_;
-  std::unique_ptr<query::query_topology> topology_;
+  std::unique_ptr<query::sql_topology> topology_;
   std::set<std::string> read_columns_;
   uint64_t records_read_ = 0;
   steady_clock::time_point busy_at_ = steady_clock::now(), partitions_checked_at_ = busy_at_;
   bool has_named_idleness_ = false;
 };
-
-void take_earlier_runs(const streams::topology_record& earlier, continuous_options& options) {
-  options.is_new = earlier.stages.empty();
-  options.has_groups = earlier.names.contains(query::totals_name);
-  options.has_rows = !earlier.table_outputs.empty();
-  const auto checksum = earlier.statement.substr(0, earlier.statement.find(';'));
-  options.has_changed = !checksum.empty() && checksum != query::statement_checksum(options.statement);
-  options.read_columns = earlier.read_columns;
-  options.types = earlier.types;
-  options.definitions.clear();
-  for (const auto& [name, recorded] : earlier.names)
-    options.definitions.push_back(recorded.definition);
-}
 
 bool has_changed_description(const client::cluster& cluster, const query::planned_query& query) {
   return std::ranges::any_of(query.topics, [&cluster](const client::topic_info& before) {
@@ -319,7 +292,7 @@ plan_after_change(const client::cluster& cluster, const std::string& target, con
   for (bool has_said = false;; has_said = true) {
     const auto earlier = streams::fetch_record(cluster, application_of(options, target));
     const bool is_known = earlier || earlier.error().code == ec::not_found;
-    if (is_known) take_earlier_runs(earlier ? *earlier : streams::topology_record{}, options);
+    if (is_known) options.earlier = earlier ? *earlier : streams::topology_record{};
     auto planned = is_known ? plan(options) : client::result<query::planned_query>{earlier.error()};
     if (planned || !query::is_temporary(planned.error()) || signals.raised()) return planned;
     if (!has_said) term.log("waiting: " + client::to_string(planned.error()));
@@ -363,6 +336,16 @@ client::result<void> run_with_current_plans(const client::cluster& cluster, quer
 
 } // namespace
 
+bool continuous_options::has_changed() const {
+  const auto checksum = query::recorded_checksum(earlier.statement);
+  return !checksum.empty() && checksum != query::statement_checksum(statement);
+}
+
+bool continuous_options::follows_earlier_release() const {
+  const auto types = sql::type_record::decode(earlier.types);
+  return !is_new() && !earlier.is_view() && (!types || !types->divides_integers);
+}
+
 std::string application_of(const continuous_options& options, const std::string& target) {
   return options.name.value_or("sql-" + target);
 }
@@ -370,42 +353,36 @@ std::string application_of(const continuous_options& options, const std::string&
 client::result<void> recall_earlier_runs(const client::cluster& cluster, const std::string& target,
                                          continuous_options& options, program::console& term) {
   const auto application = application_of(options, target);
-  PESSOA_TRY(const auto earlier, find_earlier_runs(cluster, application, term));
-  take_earlier_runs(earlier, options);
-  if (options.is_new) return {};
-  const auto rules = query::recorded_rules(earlier.statement);
-  if (!rules)
+  PESSOA_TRY(options.earlier, find_earlier_runs(cluster, application, term));
+  if (query::recorded_rules(options.earlier.statement) > query::present_rules)
     return sql::query_failure{ec::invalid_config,
                               application + " began under a later release, whose rules this one lacks",
                               "upgrade this worker, or run the query with a new --name and a new topic"}
         .why;
-  options.rules = *rules;
-  if (*rules != sql::rule_set::current)
-    term.say(application + " began under an earlier release, and keeps its rules for "
-             + (*rules == sql::rule_set::first ? "empty text, windows and sums of integers, and for " : "")
-             + "described columns, a date plus an interval, leading zeros, and greatest and least");
   return {};
 }
 
 std::optional<sql::earlier_run> recall_types(const client::cluster& cluster, const std::string& target,
                                              const continuous_options& options) {
-  auto types = sql::type_record::decode(options.types);
-  if (!types) return std::nullopt;
+  if (options.is_new()) return std::nullopt;
+  std::vector<std::string> definitions;
+  for (const auto& [name, recorded] : options.earlier.names)
+    definitions.push_back(recorded.definition);
   const auto application = application_of(options, target);
   const auto has_committed = [&cluster, application] {
     const auto group = client::admin{cluster}.describe_group(application);
     if (!group) return group.error().code != ec::not_found;
     return std::ranges::any_of(group->offsets, [](const auto& each) { return each.committed > 0; });
   };
-  return sql::earlier_run{std::move(*types), options.has_changed, has_committed,
+  return sql::earlier_run{sql::type_record::decode(options.earlier.types), options.has_changed(), has_committed,
                           joined(command_for("streams reset", application, "--yes"), "; ",
                                  command_for("topic delete", target, "--yes")),
-                          options.definitions};
+                          std::move(definitions)};
 }
 
 client::error report_failed_start(const client::cluster& cluster, const std::optional<std::string>& target,
                                   const continuous_options& options, client::error why) {
-  if (target && !options.is_new)
+  if (target && !options.is_new())
     streams::report_start_failure(cluster, application_of(options, *target), options.worker.settings, why);
   return why;
 }
@@ -420,20 +397,16 @@ int run_continuous(const client::cluster& cluster, const query::planned_query& q
         program::exit_usage, "a continuous window or join of streams needs --grace",
         "say how long it waits for records that are out of order, such as --grace 10s or --grace 0s");
   const bool has_needless_grace = options.grace && !joins_stream_with_tables(*query.plan);
-  if (!has_event_time && (has_needless_grace || options.worker.settings.close_when_idle)) {
-    if (!query.plan->revises_results() || !query.plan->grouping)
-      return term.usage(has_needless_grace ? "--grace needs a window, or a join that begins with a stream"
-                                           : "--close-when-idle needs a window or a join of streams",
-                        "pessoa sql");
-    term.say("--grace and --close-when-idle have no effect on an aggregate of a table: no window closes, and "
-             "no row is late");
-  }
+  if (!has_event_time && (has_needless_grace || options.worker.settings.close_when_idle))
+    return term.usage(has_needless_grace ? "--grace needs a window, or a join that begins with a stream"
+                                         : "--close-when-idle needs a window or a join of streams",
+                      "pessoa sql");
   if (schemas.encoders.keys && !query.plan->grouping)
     return term.usage("--encode-keys needs GROUP BY: other results keep the keys of their input records",
                       "pessoa sql");
   for (const auto& each : query.plan->warnings)
     term.warn(each);
-  if (target && (options.is_new || (query.plan->revises_results() && !options.has_groups)))
+  if (target && options.is_new())
     if (const auto checked = check_earlier_results(cluster, *query.plan, *target, schemas, term); !checked)
       return program::fail_at_runtime(term, checked.error());
   const auto ended = run_with_current_plans(cluster, query, schemas, target, options, plan_again, term);

@@ -3,6 +3,7 @@
 
 #include "services/query/query.hpp"
 #include "services/schemas/record_schemas.hpp"
+#include "services/streams/worker/topology_record.hpp"
 #include "tools/cli/streams/worker_command.hpp"
 
 namespace pessoa::cli {
@@ -13,25 +14,25 @@ struct continuous_options {
   std::optional<std::chrono::milliseconds> grace;
   std::chrono::milliseconds step_interval{25}; // the least time between two steps of a view
   std::string statement = {};                  // with the flags that decide its results
-  sql::rule_set rules = sql::rule_set::current;
-  bool is_new = true;                      // it has never run, or was reset
-  bool has_groups = false;                 // it has run with aggregates
-  bool has_rows = false;                   // its last run has stored the rows of a table
-  bool has_changed = false;                // its last run had another statement
-  bool has_unchecked_names = false;        // no record has followed its last check of names, in this process
-  std::set<std::string> read_columns = {}; // as its last run has recorded them
-  std::string types = {};                  // likewise
-  std::vector<std::string> definitions = {}; // of its state
+  bool drops_unmatched = false;
+  streams::topology_record earlier = {}; // of its last run
+  bool has_unchecked_names = false;      // no record has followed its last check of names, in this process
+
+  // It has never run, or was reset.
+  [[nodiscard]] bool is_new() const { return earlier.stages.empty(); }
+  // Its last run had another statement.
+  [[nodiscard]] bool has_changed() const;
+  [[nodiscard]] bool follows_earlier_release() const;
 };
 
 using query_planner = std::function<client::result<query::planned_query>(const continuous_options&)>;
 
 std::string application_of(const continuous_options& options, const std::string& target);
 
-// Sets whether an INSERT is new, and otherwise the rules under which it has begun.
+// Sets `options.earlier`. Error also: invalid_config, if a later release has run it.
 client::result<void> recall_earlier_runs(const client::cluster& cluster, const std::string& target,
                                          continuous_options& options, program::console& term);
-// The run that the next plan of an INSERT has to fit. None if no run has recorded its types. `cluster` outlives it.
+// The run that the next plan of an INSERT has to fit. None if it is new. `cluster` outlives it.
 std::optional<sql::earlier_run> recall_types(const client::cluster& cluster, const std::string& target,
                                              const continuous_options& options);
 

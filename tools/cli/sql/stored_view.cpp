@@ -4,23 +4,24 @@
 #include "client/scan.hpp"
 #include "client/worker/remedy.hpp"
 #include "client/worker/topic_claim.hpp"
-#include "schema/base/crc32c.hpp"
 #include "schema/files/private_directory.hpp"
 #include "schema/topic_config.hpp"
 #include "services/connect/command/call_thread.hpp"
-#include "services/connect/command/prometheus.hpp"
 #include "services/connect/runtime/worker.hpp"
 #include "services/program/metrics_page.hpp"
 #include "services/program/values.hpp"
+#include "services/query/statement_record.hpp"
 #include "services/query/stream_schemas.hpp"
+#include "services/query/topic_reader.hpp"
+#include "services/reports/partition_choice.hpp"
 #include "services/streams/core/remedies.hpp"
 #include "services/streams/settings_check.hpp"
+#include "services/streams/status/application_reports.hpp"
 #include "services/streams/worker/local_state.hpp"
+#include "services/view/adoption.hpp"
 #include "services/view/spill_files.hpp"
 #include "services/view/view_source.hpp"
 #include "tools/cli/sql/view_preview.hpp"
-
-#include <fmt/format.h>
 
 #include <algorithm>
 #include <mutex>
@@ -31,6 +32,14 @@ namespace {
 
 constexpr size_t writer_memory_bytes = 64 << 20;
 constexpr size_t batch_overhead_bytes = 128;
+constexpr const char* spill_folder = "view";
+
+std::vector<std::string> list_topics(const query::planned_query& query) {
+  std::vector<std::string> out;
+  for (const auto& each : query.topics)
+    if (!std::ranges::contains(out, each.name)) out.push_back(each.name);
+  return out;
+}
 
 // A value that is deleted in an input leaves the results as soon as it leaves that.
 client::new_topic output_for(const query::planned_query& query, const std::string& target,
@@ -44,9 +53,11 @@ client::new_topic output_for(const query::planned_query& query, const std::strin
   return out;
 }
 
+bool is_table(const client::topic_info& topic) { return is_compacted(topic) && !client::has_retention(topic); }
+
 // Before anything is created. Returns the size of the largest result that the output takes.
 client::result<size_t> check_output(const client::cluster& cluster, const std::string& target,
-                                    const std::string& owner, bool has_other_state) {
+                                    const std::string& owner, const streams::topology_record& earlier) {
   const auto found = client::admin{cluster}.describe_topic(target);
   if (!found && found.error().code != ec::unknown_topic) return found.error();
   const auto limit =
@@ -55,16 +66,15 @@ client::result<size_t> check_output(const client::cluster& cluster, const std::s
   if (!found) return bytes_max;
   const auto& topic = found->topic;
   if (!topic.owner.empty() && topic.owner != owner) return client::owned_by_another(topic, owner);
-  if (topic.owner.empty() && std::ranges::any_of(found->partitions, [](const auto& each) {
+  const bool is_adopted = !earlier.is_view() && view::has_written(earlier, target);
+  if (topic.owner.empty() && !is_adopted && std::ranges::any_of(found->partitions, [](const auto& each) {
         return each.high_watermark > each.log_start;
       }))
     return client::with_remedy(
         ec::topic_owned,
         joined("topic ", target, " has records that this view has not written, and it would delete them"),
-        joined("insert into another topic; or, to replace those records, ",
-               has_other_state ? "stop the workers of the earlier statement, and " : "",
-               "run: ", hand_over_command(target, owner)));
-  if (!is_compacted(topic) || client::has_retention(topic))
+        joined("insert into another topic; or, to replace those records, run: ", hand_over_command(target, owner)));
+  if (client::has_retention(topic))
     return client::with_remedy(ec::invalid_config,
                                joined("topic ", target, " must keep the latest result of each key"),
                                command_for("topic alter", target, "-c cleanup.policy=compact"));
@@ -88,7 +98,11 @@ client::result<streams::state_directory> open_state_directory(persistence::stora
   PESSOA_TRY(const auto root, streams::find_state_dir(settings));
   if (const auto trouble = restrict_to_owner(joined(root, '/', name)))
     term.warn(joined("other users may be able to read ", root, '/', name, ": ", trouble.message()));
-  return streams::state_directory::open(disk, root, name);
+  PESSOA_TRY(auto directory, streams::state_directory::open(disk, root, name));
+  // The tables of a stream application of that name. They go at the second call.
+  for (int call = 0; call < 2; ++call)
+    PESSOA_CHECK(directory.remove_unused({spill_folder}));
+  return directory;
 }
 
 connect::bad_record_policy policy_of(const streams::settings& settings) {
@@ -108,8 +122,23 @@ client::client_config config_for_view(const client::cluster& cluster) {
   return out;
 }
 
+streams::metrics as_stream_metrics(connect::metrics of) {
+  const auto gauge = [&of](const char* name) { return static_cast<uint64_t>(of.gauges[name]); };
+  return {.records_read = gauge(view::records_read_gauge),
+          .records_written = of.records.written,
+          .bad_records = of.records.bad,
+          .commits = of.commits,
+          .task_restarts = of.failures,
+          .tasks = of.tasks,
+          .running_tasks = of.tasks - std::min(of.tasks, of.retrying_tasks),
+          .lag = gauge(view::lag_gauge),
+          .missing_results = gauge(view::missing_results_gauge),
+          .missing_rows = gauge(view::missing_rows_gauge)};
+}
+
+// `has_joined` is set.
 client::result<void> work(const client::cluster& cluster, const connect::worker_options& options,
-                          program::metrics_page* page) {
+                          program::metrics_page* page, bool& has_joined) {
   const auto& core = cluster.internals()->core;
   const program::interrupts signals;
   connect::call_thread calls;
@@ -122,9 +151,10 @@ client::result<void> work(const client::cluster& cluster, const connect::worker_
     if (page == nullptr || core->now() < report_at) continue;
     report_at = core->now() + std::chrono::seconds{1};
     const auto now = running.current_metrics();
-    page->update(connect::to_prometheus({{options.of->name, now}}),
-                 now.blocked_tasks + now.retrying_tasks > 0 ? "blocked or retrying" : "");
+    page->update(to_prometheus(as_stream_metrics(now), options.of->name),
+                 now.blocked_tasks + now.retrying_tasks > 0 ? "the view is stalled" : "");
   }
+  has_joined = running.has_joined();
   if (const auto counts = running.current_metrics().records; *ended)
     options.log(program::format_count(counts.written) + " results written, "
                 + program::format_count(counts.bad) + " rows left out");
@@ -133,21 +163,21 @@ client::result<void> work(const client::cluster& cluster, const connect::worker_
 
 } // namespace
 
-std::string view_name_of(const continuous_options& options, const std::string& target) {
-  auto name = application_of(options, target);
-  if (connect::is_connector_name(name) || !check_topic_name(name)) return name;
-  const auto suffix = fmt::format("-{:08x}", crc32c(as_bytes(name)));
-  std::ranges::replace(name, '.', '_');
-  return name.substr(0, connect::connector_name_bytes_max - suffix.size()) + suffix;
-}
-
-bool has_run_as_view(const client::cluster& cluster, const std::string& target,
-                     const continuous_options& options) {
-  const auto name = view_name_of(options, target);
-  // The user of another query has no right on a view's state topic, and the audit log would note the question.
-  const auto output = cluster.topic(target);
-  return output && output->owner == joined(query_owner_prefix, name)
-         && cluster.topic(connect::state_topic_of(name));
+client::result<bool> prefers_view(const client::cluster& cluster, const sql::statement& parsed,
+                                  const continuous_options& options) {
+  if (options.earlier.is_view()) return true;
+  if (sql::needs_view(parsed) || parsed.sources.size() != 1) return false;
+  const auto input = cluster.topic(parsed.sources.front().topic), output = cluster.topic(parsed.target.value());
+  for (const auto* each : {&input, &output})
+    if (!*each && query::is_temporary(each->error()) && each->error().code != ec::unknown_topic) return each->error();
+  if (!input || client::has_retention(*input) || (output && !is_table(*output))) return false;
+  sql::plan_options planning;
+  if (is_compacted(*input)) planning.compacted.insert(input->name);
+  if (!plan_source(parsed.sources.front(), planning).is_table) return false;
+  if (options.is_new()) return true;
+  PESSOA_TRY(const auto asker, create_lone_consumer(cluster, {}));
+  PESSOA_TRY(const auto ranges, asker.offsets_of(reports::partitions_of({*input})));
+  return std::ranges::all_of(ranges, [](const auto& each) { return each.start == 0; });
 }
 
 int run_stored_view(const client::cluster& cluster, const query::planned_query& query,
@@ -155,12 +185,12 @@ int run_stored_view(const client::cluster& cluster, const query::planned_query& 
                     const continuous_options& options, const query_planner& plan_again,
                     program::console& term) {
   const auto& settings = options.worker.settings;
-  const auto name = view_name_of(options, target);
-  for (const auto& each : {name, target})
+  const auto name = application_of(options, target);
+  for (const auto& each : {streams::reports_topic(name), target})
     if (const auto valid = check_topic_name(each); !valid)
       return term.usage(valid.error().message, "pessoa sql");
-  const auto bytes_max = check_output(cluster, target, joined(query_owner_prefix, name), !options.is_new);
-  if (!bytes_max) return program::fail_at_runtime(term, bytes_max.error());
+  const auto bytes_max = check_output(cluster, target, joined(query_owner_prefix, name), options.earlier);
+  if (!bytes_max) return program::fail_at_runtime(term, report_failed_start(cluster, target, options, bytes_max.error()));
   const auto disk = persistence::make_posix_storage_env();
   const auto directory = open_state_directory(*disk, settings, name, term);
   if (!directory)
@@ -175,16 +205,22 @@ int run_stored_view(const client::cluster& cluster, const query::planned_query& 
   }
   program::announce(term, cluster);
   const auto mutex = std::make_shared<std::mutex>();
-  const auto log = [&term, mutex, name](const std::string& line) {
+  const auto log = [&term, mutex](const std::string& line) {
     const std::lock_guard lock{*mutex};
-    term.log(name + ": " + line);
+    term.log(line);
   };
   auto setup = make_view_setup(cluster, query, options, plan_again, log,
                                [log](const std::string& text) { log("warning: " + text); });
-  setup.open_disk = std::bind_front(view::make_spill_files, std::ref(*disk), directory->path() + "/view");
+  setup.open_disk = std::bind_front(view::make_spill_files, std::ref(*disk), joined(directory->path(), '/', spill_folder));
   setup.encode = make_encoder(schemas, target, *bytes_max);
-  const view::stored_view stored{name, output_for(query, target, settings), options.statement,
-                                 policy_of(settings), !schemas.encoders.values};
+  const view::stored_view stored{name,
+                                 list_topics(query),
+                                 output_for(query, target, settings),
+                                 settings.statement,
+                                 query::record_of_statement(options.statement, {}),
+                                 policy_of(settings),
+                                 !schemas.encoders.values};
+  bool has_joined = false;
   const auto ended = work(cluster,
                           {.of = std::make_shared<connect::definition>(
                                define_view(stored, make_view_driver(cluster, std::move(setup)))),
@@ -192,7 +228,8 @@ int run_stored_view(const client::cluster& cluster, const query::planned_query& 
                            .log = log,
                            .memory_bytes = writer_memory_bytes,
                            .commit_interval = options.step_interval},
-                          page.get());
+                          page.get(), has_joined);
+  if (!ended && !has_joined) report_failed_start(cluster, target, options, ended.error());
   return ended ? program::exit_ok : program::fail_at_runtime(term, ended.error());
 }
 

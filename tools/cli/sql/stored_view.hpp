@@ -5,11 +5,10 @@
 
 namespace pessoa::cli {
 
-// Under it the view has its state and its status, as a connector has.
-std::string view_name_of(const continuous_options& options, const std::string& target);
-// Whether the INSERT has run as a view before. It then stays one.
-bool has_run_as_view(const client::cluster& cluster, const std::string& target,
-                     const continuous_options& options);
+// Whether an INSERT is a view although its statement could take one record at a time: it has run as one, or it copies a table.
+// The copy stays plain if the table loses rows, whose results must stay, or if the output is no table.
+client::result<bool> prefers_view(const client::cluster& cluster, const sql::statement& parsed,
+                                  const continuous_options& options);
 
 // Returns the exit status, after a signal, an error, or the start of another statement under its name.
 int run_stored_view(const client::cluster& cluster, const query::planned_query& query,

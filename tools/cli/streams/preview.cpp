@@ -55,7 +55,7 @@ public:
     return {};
   }
 
-  client::result<void> run(streams::test_driver& driver) {
+  client::result<void> run(streams::test_driver& driver, const std::string& dead_letter_topic) {
     for (auto advanced_to = steady_clock::now(); !signals_.raised() && !term_.reader_gone();) {
       auto polled = reader_.poll(milliseconds{100});
       if (!polled && polled.error().code == ec::offset_out_of_range
@@ -75,6 +75,7 @@ public:
       const bool done = options_.ends && behind_.empty() && reader_.is_done();
       if (done) driver.finish();
       print(driver);
+      driver.records(dead_letter_topic); // a preview only counts them
       if (options_.check) PESSOA_CHECK(options_.check(driver.metrics(), driver.stored_bytes()));
       if (done) break;
     }
@@ -209,7 +210,7 @@ client::result<void> preview(const streams::topology& app, const client::cluster
   std::optional<streams::test_driver> driver;
   try {
     driver.emplace(app, streams::driver_options{partitions, settings, wall.count()});
-    auto ended = input.run(*driver);
+    auto ended = input.run(*driver, app.internals().application + ".dead");
     report_skipped(driver->metrics(), term);
     if (options.ends && signals.raised()) return interrupted_before_end();
     return ended;

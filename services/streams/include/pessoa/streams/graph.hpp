@@ -68,6 +68,7 @@ struct source_node {
     box value; // null: the record has no value, and the stream's type cannot say so
     int64_t time = 0;
     bool is_unmatched = false;
+    std::string drop_reason = {};
   };
   std::string topic;
   std::string repartition; // the name of the key_by() that writes the topic, if one does
@@ -76,6 +77,7 @@ struct source_node {
   std::function<bool(const client::received&)> gate = {};
   bool sees_tombstones = false;
   bool is_table = false;
+  bool may_drop = false; // some records get a drop_reason
 };
 
 struct transform_node {

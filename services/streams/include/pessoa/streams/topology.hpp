@@ -58,6 +58,8 @@ struct read_options {
   bool is_table = false;
   // For a `decode` that looks rows up itself: whether the record has found none. Such records are counted as unmatched.
   std::function<bool(const V&)> is_unmatched = {};
+  // For such a `decode`: why the record gives no result, or nothing. A record with a reason becomes a dead letter.
+  std::function<std::string(const V&)> drop_reason = {};
 };
 
 template <class K, class V>
@@ -85,7 +87,7 @@ template <class K, class V>
 source_node make_source(std::string topic, read_options<V> options) {
   auto gate = std::move(options.gate);
   const bool sees_tombstones = !options.skips_null_values && (is_optional<V> || options.decode != nullptr);
-  const bool is_table = options.is_table;
+  const bool is_table = options.is_table, may_drop = options.drop_reason != nullptr;
   auto decode_record = [options = std::move(options)](const client::received& in) -> source_node::decoded {
     if constexpr (!std::is_same_v<content_t<K>, std::string>)
       if (in.key) decode<K>(in.key);
@@ -94,7 +96,8 @@ source_node make_source(std::string topic, read_options<V> options) {
     auto value = make_box<V>(options.decode ? options.decode(in) : decode<V>(in.value));
     const auto time = options.time ? options.time(as<V>(value.get())) : in.timestamp_ms;
     const bool is_unmatched = options.is_unmatched && options.is_unmatched(as<V>(value.get()));
-    return {std::move(value), time, is_unmatched};
+    auto drop_reason = options.drop_reason ? options.drop_reason(as<V>(value.get())) : std::string{};
+    return {std::move(value), time, is_unmatched, std::move(drop_reason)};
   };
   return {std::move(topic),
           {},
@@ -102,7 +105,7 @@ source_node make_source(std::string topic, read_options<V> options) {
           std::move(decode_record),
           std::move(gate),
           sees_tombstones,
-          is_table};
+          is_table, may_drop};
 }
 
 // The changes of a row_node's groups, in the tasks that own those groups. One or more group_nodes follow.

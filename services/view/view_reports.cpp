@@ -1,0 +1,124 @@
+#include "services/view/view_reports.hpp"
+
+#include "client/rpc/group_calls.hpp"
+#include "client/worker/remedy.hpp"
+#include "services/streams/worker/reporter.hpp"
+#include "services/streams/worker/reports_topic.hpp"
+#include "services/streams/worker/topic_setup.hpp"
+#include "services/view/adoption.hpp"
+
+#include <algorithm>
+
+namespace pessoa::view {
+
+namespace {
+
+using client::result;
+using client::routine;
+
+constexpr duration preparation_pause = std::chrono::milliseconds{500}, retry_time_max = std::chrono::seconds{10};
+
+// Reading on cures a bad row, and an input may come back. These need another statement, or other rights.
+bool ends_worker(const client::error& why) {
+  return std::ranges::contains(std::array{ec::invalid_config, ec::topic_owned, ec::denied, ec::topic_denied,
+                                          ec::group_denied, ec::transactional_id_denied},
+                               why.code);
+}
+
+class view_reports final : public connect::worker_reports, streams::watched_task {
+public:
+  view_reports(const stored_view& view, connect::context& worker)
+      : view_(view), worker_(worker), cluster_(worker.cluster),
+        reporter_(cluster_, worker.group, view.name, describe_statement(view),
+                  {.replicas = view.output.replicas, .log = worker.options.log}) {
+    reporter_.findings().tasks[streams::view_name] = this;
+  }
+
+  routine<void> prepare() override {
+    for (std::string told;;) {
+      PESSOA_AWAIT(const auto home, record_topology());
+      if (home) reporter_.start(*home);
+      if (home) co_return result<void>{};
+      if (client::is_permanent(home.error()) && home.error().code != ec::unknown_topic_id) co_return home.error();
+      if (std::exchange(told, home.error().message) != home.error().message) worker_.options.log("waiting: " + told);
+      PESSOA_AWAIT_CHECK(cluster_.sleep(preparation_pause));
+    }
+  }
+
+  result<void> poll(const connect::attempts& progress, bool has_task) override {
+    if (!progress.failing()) failing_since_ = cluster_.now();
+    is_failing_ = progress.failing();
+    stall_ = progress.blockage();
+    if (!stall_ && cluster_.now() - failing_since_ >= retry_time_max)
+      stall_ = client::with_remedy(ec::timed_out, progress.status.error, "pessoa cluster health");
+    if (const auto& latest = worker_.totals.records.last_bad; latest != last_bad_) {
+      last_bad_ = latest;
+      auto& causes = reporter_.findings().latest_causes;
+      causes.row = causes.result = latest.substr(latest.find(": ") + 2);
+    }
+    if (has_task && progress.status.state == "running" && !tidying_) tidying_.emplace(drop_former_offsets());
+    if (tidying_) tidying_->poll();
+    reporter_.poll();
+    return stall_ && ends_worker(*stall_) ? *stall_ : result<void>{};
+  }
+
+  routine<void> finish(std::optional<client::error> failure) override {
+    reporter_.note_end(failure);
+    return reporter_.finish();
+  }
+
+private:
+  [[nodiscard]] bool works() const override { return !is_failing_; }
+  [[nodiscard]] std::optional<client::error> find_stall() const override { return stall_; }
+
+  static streams::reported_statement describe_statement(const stored_view& view) {
+    auto out = streams::reported_statement::of(view.statement, view.recorded_statement);
+    out.inputs.insert_range(view.inputs);
+    return out;
+  }
+
+  routine<client::known_topic> record_topology() {
+    streams::topology_record recorded;
+    PESSOA_AWAIT_TRY(auto home, streams::open_topology(cluster_, view_.name, view_.output.replicas, recorded));
+    if (!recorded.stages.empty() && !recorded.is_view()) PESSOA_AWAIT_CHECK(adopt_query(worker_, view_, recorded));
+    streams::topology_record wanted{.statement = view_.recorded_statement};
+    wanted.names[streams::view_name] = {streams::view_definition, 1, {}};
+    wanted.stages.push_back({view_.inputs, {view_.output.name}});
+    PESSOA_AWAIT_CHECK(worker_.writer.write(home.info.name, recorded.changes_to(wanted)));
+    co_return home;
+  }
+
+  // Those of an earlier statement's inputs would count as lag, and keep their tombstones. The next task tries again.
+  routine<void> drop_former_offsets() {
+    PESSOA_AWAIT_TRY(const auto group, streams::look_at_group(cluster_, view_.name));
+    std::set<std::string> topics;
+    for (const auto& each : group.offsets)
+      if (const auto& topic = each.at.topic; !std::ranges::contains(view_.inputs, topic) && topic != view_.output.name
+                                             && topic != worker_.state_topic.info.name)
+        topics.insert(topic);
+    for (const auto& topic : topics) {
+      auto deleting = cluster_.call<bool>(
+          [name = view_.name, topic](client::engine& core) { return delete_group_offsets(core, name, topic); });
+      PESSOA_AWAIT_CHECK(std::move(deleting));
+    }
+    co_return result<void>{};
+  }
+
+  stored_view view_;
+  connect::context& worker_;
+  client::cluster_access& cluster_;
+  streams::reporter reporter_;
+  bool is_failing_ = false;
+  instant failing_since_ = cluster_.now();
+  std::optional<client::error> stall_;
+  std::string last_bad_;
+  std::optional<routine<void>> tidying_;
+};
+
+} // namespace
+
+std::unique_ptr<connect::worker_reports> make_view_reports(const stored_view& view, connect::context& worker) {
+  return std::make_unique<view_reports>(view, worker);
+}
+
+} // namespace pessoa::view
