@@ -49,14 +49,11 @@ pessoa_library(pessoa_streams PLANTED
     worker/start_failure.cpp
     worker/task_report.cpp
     core/group_operator.cpp
-    core/join_changes.cpp
     core/row_format.cpp
     core/row_operator.cpp
     core/row_refresh.cpp
     core/row_reread.cpp
-    core/group_row_operator.cpp
-    core/result_row_operator.cpp
-    core/comparing_row_operator.cpp
+    core/row_changes.cpp
     core/task_tables.cpp
     table_graph.cpp
     worker/table_topics.cpp

@@ -3,15 +3,10 @@
 
 namespace pessoa::streams {
 
-detail::handle topology::read_rows(std::string topic, detail::row_node rows,
-                                   std::function<bool(const client::received&)> gate) {
+detail::handle topology::read_rows(std::string topic, detail::row_node rows) {
   // The row operator takes its records undecoded.
-  detail::source_node source{.topic = std::move(topic),
-                             .repartition = {},
-                             .decode = {},
-                             .gate = std::move(gate),
-                             .sees_tombstones = true,
-                             .is_table = true};
+  detail::source_node source{
+      .topic = std::move(topic), .repartition = {}, .decode = {}, .sees_tombstones = true, .is_table = true};
   return detail::handle{graph_, graph_->add({std::move(source), {}})}.then(std::move(rows));
 }
 

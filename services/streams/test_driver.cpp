@@ -226,12 +226,11 @@ private:
   }
 
   void count_tables() {
-    totals.lag = totals.missing_rows = totals.missing_results = 0;
+    totals.lag = totals.missing_rows = 0;
     for (const auto& each : tasks_) {
       const auto status = each.running->tables();
       totals.lag += status.backlog;
       totals.missing_rows += status.missing_rows;
-      totals.missing_results += status.missing_results;
     }
   }
 

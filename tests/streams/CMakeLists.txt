@@ -8,7 +8,6 @@ pessoa_test(streams
     operators_test.cpp
     reports_test.cpp
     restart_test.cpp
-    table_joins_test.cpp
     tables_test.cpp
   LINK pessoa_streams pessoa_sim_disk)
 

@@ -1,5 +1,7 @@
 // Aggregates over tables, through the typed API (S12).
+#include "schema/seams/random.hpp"
 #include "services/streams/core/plan.hpp"
+#include "tests/streams/orders_fixture.hpp"
 #include "tests/streams/streams_fixture.hpp"
 
 namespace pessoa::streams::test {
@@ -117,6 +119,85 @@ TEST_CASE("tables: a key in two partitions stops the application under any polic
   const auto why = failure_of([&] { send_to(driver, "sales", 1, R"({"shop":"Porto","cents":5})", 0); });
   CHECK_THAT(why.message, Catch::Contains("the key 'k' of topic sales is in partitions 0 and 1"));
   CHECK_THAT(why.hint, Catch::Contains("pessoa topic copy sales NEW"));
+}
+
+TEST_CASE("tables: after a change of group_by's function, a row retracts what it has added", "[streams]") {
+  text prefix = "old ";
+  test_driver driver{order_totals([&prefix](const customer_order& each) { return prefix + each.customer; })};
+  driver.send("orders", "1", "ana:5");
+  driver.send("orders", "2", "ana:7");
+  prefix = "new ";
+  driver.restart();
+  CHECK(driver.metrics().lag == 2);
+  driver.send("orders", "2", "ana:8"); // before the sweep gets to its row
+  latest_values output;
+  apply_records(output, driver.records("out"));
+  CHECK(output == latest_values{{"new ana", "13"}});
+  CHECK(driver.metrics().lag == 0);
+}
+
+TEST_CASE("tables: a row that turns bad later is counted, and comes back", "[streams]") {
+  text group = "PT";
+  test_driver driver{order_totals([&group](const customer_order&) { return group; })};
+  const auto restart_with = [&](const text& next) {
+    group = next;
+    driver.restart();
+    driver.process();
+  };
+  driver.send("orders", "1", "ana:5");
+  restart_with(text(5000, 'k'));
+  restart_with(text(5000, 'k'));
+  CHECK(driver.metrics().bad_rows == 1);
+  CHECK(driver.metrics().missing_rows == 1);
+  restart_with("ES");
+  CHECK(driver.metrics().missing_rows == 0);
+  CHECK(results(driver) == texts{"PT=5@0", "PT=null@0", "ES=5@0"});
+}
+
+TEST_CASE("tables: many rows are refreshed in commits of bounded size", "[streams]") {
+  text group = "PT";
+  test_driver driver{order_totals([&group](const customer_order&) { return group; }),
+                     {.settings = {.memory_bytes = 256 << 10}}};
+  for (int i = 1; i <= 3000; ++i)
+    driver.enqueue("orders", {.key = std::to_string(i), .value = "ana:" + std::to_string(i)});
+  driver.process();
+  const auto commits = driver.metrics().commits;
+  group = "ES";
+  driver.restart();
+  driver.process();
+  CHECK(driver.metrics().commits > commits + 20);
+  latest_values output;
+  apply_records(output, driver.records("out"));
+  CHECK(output == latest_values{{"ES", "4501500"}});
+}
+
+TEST_CASE("tables: after random changes and restarts, the output equals a plain computation", "[streams]") {
+  seeded_random random{static_cast<uint64_t>(GENERATE(range(1, 7)))};
+  const auto pick = [&random](uint64_t count) { return std::to_string(random.below(count)); };
+  int64_t least = 0;
+  test_driver driver{
+      order_totals([&least](const customer_order& each) { return customer_from(least, each); }),
+      {.partitions = 3,
+       .settings = {.memory_bytes = random.below(2) * (size_t{64} << 20),
+                    .on_bad_record = bad_record_policy::skip}}};
+  latest_values orders, output;
+  for (int round = 0; round < 150; ++round) {
+    for (auto changes = random.below(6); changes > 0; --changes) {
+      client::record order{.key = pick(30), .value = pick(6) + ":" + pick(12)};
+      if (random.below(5) == 0) order.value.reset();
+      if (random.below(20) == 0) order.value = "nonsense";
+      apply_records(orders, {order});
+      driver.enqueue("orders", order);
+    }
+    if (random.below(10) == 0) {
+      least = static_cast<int64_t>(random.below(6));
+      driver.restart();
+    }
+    driver.process();
+    apply_records(output, driver.records("out"));
+    REQUIRE(output == select_from(orders, least));
+  }
+  CHECK(driver.metrics().records_written > 200);
 }
 
 TEST_CASE("tables: a table needs a use, and its definition names its aggregates", "[streams]") {

@@ -10,14 +10,15 @@ namespace pessoa::testkit::programs {
 namespace {
 
 using streams::test::latest_values;
+using streams::test::totals_by_customer;
 
 struct shop_fixture {
-  streams::test::customers table{{{"ana", "PT"}, {"rui", "ES"}}};
   latest_values orders;
   std::string log;
   streams::metrics latest;
   result<void> ended;
   int reports = 0, workers = 0;
+  std::chrono::milliseconds commit_interval = streams::settings{}.commit_interval;
   world w;
 
   explicit shop_fixture(int32_t partitions = 2, const world_options& options = {.nodes = 1}) : w(options) {
@@ -39,6 +40,7 @@ struct shop_fixture {
   task start(const streams::topology& app, const program_options& options = {}) {
     const auto body = [this, app](const std::stop_token& stop) {
       streams::settings settings{.on_bad_record = streams::bad_record_policy::skip};
+      settings.commit_interval = commit_interval;
       settings.log = [this](const std::string& line) { log += line + "\n"; };
       settings.on_metrics = [this](const streams::metrics& now) {
         if (now.tasks == 0) return;
@@ -86,24 +88,7 @@ struct shop_fixture {
     streams::test::apply_records(out, w.read("out"));
     return out;
   }
-  [[nodiscard]] latest_values expected(bool has_groups) const {
-    return streams::test::select_from(orders, table, has_groups);
-  }
-  [[nodiscard]] streams::topology query(bool has_groups) const {
-    return has_groups ? streams::test::totals_by_land(table) : streams::test::orders_with_land(table);
-  }
-
-  // As releases did before they stored rows.
-  [[nodiscard]] streams::topology join_without_rows() const {
-    streams::topology app{"app"};
-    app.read<std::string, std::optional<std::string>>("orders", {.is_table = true})
-        .map([this](const std::optional<std::string>& order) -> std::optional<std::string> {
-          if (!order) return std::nullopt;
-          return table.lands.at(order->substr(0, 3)) + order->substr(3);
-        })
-        .write("out");
-    return app;
-  }
+  [[nodiscard]] latest_values expected() const { return streams::test::select_from(orders); }
 
   void await_compaction_of(const std::string& key) {
     const auto has_key = [&] {
@@ -122,12 +107,11 @@ struct shop_fixture {
 
 TEST_CASE("tables on nodes: the output equals a plain computation after kills of workers and a node") {
   const auto seed = GENERATE(from_range(seeds(1)));
-  const bool has_groups = GENERATE(true, false);
   shop_fixture shop{3, {.seed = seed}};
   std::mt19937_64 random{shop.w.seed()};
   const auto pick = [&random](uint64_t count) { return std::to_string(random() % count); };
-  shop.start(shop.query(has_groups), {.restart = 1s});
-  const auto second = shop.start(shop.query(has_groups), {.restart = 1s});
+  shop.start(totals_by_customer(), {.restart = 1s});
+  const auto second = shop.start(totals_by_customer(), {.restart = 1s});
   shop.w.at(4s, kill(program("worker1")));
   shop.w.at(8s, kill(coordinator("app")), 3s);
   shop.w.at(16s, power(program("worker2")));
@@ -135,13 +119,12 @@ TEST_CASE("tables on nodes: the output equals a plain computation after kills of
     record order{.key = pick(25), .value = pick(5) + ":" + pick(12)};
     if (random() % 5 == 0) order.value.reset();
     shop.write({order});
-    if (random() % 4 == 0) shop.table.move(pick(5), random() % 8 == 0 ? "?" : "land" + pick(3));
     shop.w.run_for(250ms);
   }
   shop.stop(second);
   shop.w.run_for(15s);
   shop.await_quiet();
-  CHECK(shop.output() == shop.expected(has_groups));
+  CHECK(shop.output() == shop.expected());
   CHECK_THAT(shop.log, !Contains("is read again"));
 }
 
@@ -150,7 +133,7 @@ TEST_CASE("tables on nodes: moved or deleted offsets neither repeat nor skip a c
   const client::admin admin{shop.w.cluster()};
   shop.write(
       {{.key = "1", .value = "ana:5"}, {.key = "2", .value = "ana:7"}, {.key = "3", .value = "nonsense"}});
-  shop.run_to_end(shop.query(true));
+  shop.run_to_end(totals_by_customer());
   CHECK(shop.latest.bad_records == 1);
   shop.write({{.key = "1", .value = "rui:6"}, {.key = "2", .value = "ana:8"}});
   const int64_t offset = GENERATE(-1, 0, 4);
@@ -158,8 +141,8 @@ TEST_CASE("tables on nodes: moved or deleted offsets neither repeat nor skip a c
     admin.delete_group("app").value();
   else
     admin.seek_group("app", {{{"orders", 0}, offset}, {{"app.groups.repartition", 0}, 0}}).value();
-  shop.run_to_end(shop.query(true));
-  CHECK(shop.output() == latest_values{{"ES", "6/6"}, {"PT", "8/8"}});
+  shop.run_to_end(totals_by_customer());
+  CHECK(shop.output() == latest_values{{"ana", "8"}, {"rui", "6"}});
   CHECK_THAT(shop.log, Contains("is read again, because its rows are those up to offset 3"));
   CHECK(shop.latest.bad_records == (offset < 0 ? 1U : 0U));
   CHECK(shop.latest.bad_rows == 0);
@@ -168,17 +151,17 @@ TEST_CASE("tables on nodes: moved or deleted offsets neither repeat nor skip a c
 
 TEST_CASE("tables on nodes: a changed statement applies to all rows and groups") {
   shop_fixture shop;
-  const auto statement = [&](int64_t least, const std::string& key_prefix) {
-    auto app = streams::test::over_orders(streams::test::joined_orders(shop.table, true, least),
-                                          streams::test::sum_and_least(key_prefix));
-    app.tag(streams::statement_tag, key_prefix);
+  const auto statement = [](int64_t least, const std::string& label) {
+    auto app = streams::test::order_totals(
+        [least](const streams::test::customer_order& each) { return customer_from(least, each); }, label);
+    app.tag(streams::statement_tag, label);
     return app;
   };
   shop.write(
       {{.key = "1", .value = "ana:5"}, {.key = "2", .value = "ana:7"}, {.key = "3", .value = "rui:9"}});
   shop.run_to_end(statement(0, "a-"));
   shop.run_to_end(statement(6, "b-"));
-  CHECK(shop.output() == latest_values{{"b-ES", "9/9"}, {"b-PT", "7/7"}});
+  CHECK(shop.output() == latest_values{{"ana", "b-7"}, {"rui", "b-9"}});
   CHECK_THAT(shop.log, Contains("because the statement has changed"));
   const auto written = shop.w.read("out").size();
   shop.run_to_end(statement(6, "b-"));
@@ -190,113 +173,66 @@ TEST_CASE("tables on nodes: the description has a lag until the rows are refresh
   const auto lag = [&] {
     return streams::describe(shop.w.cluster(), "app").value().stages.front().tasks.front().lag;
   };
-  shop.write({{.key = "1", .value = "ana:5"}});
-  shop.run_to_end(shop.query(false));
-  shop.table.answers_rounds = false;
-  shop.start(shop.query(false));
+  // More than a task refreshes before its first commit.
+  std::vector<record> rows;
+  for (int i = 0; i < 5000; ++i)
+    rows.push_back({.key = std::to_string(i), .value = "ana:5"});
+  shop.write(rows);
+  shop.run_to_end(totals_by_customer());
+  REQUIRE(lag() == 0);
+  shop.commit_interval = 5s;
+  shop.start(totals_by_customer());
   CHECK(shop.w.run_until([&] { return lag() > 0; }, 30s));
-  shop.table.run_round();
-  shop.await_quiet();
-  CHECK(lag() == 0);
+  CHECK(shop.w.run_until([&] { return lag() == 0; }, 30s));
 }
 
 TEST_CASE("tables on nodes: a row whose tombstone was compacted away is retracted") {
   shop_fixture shop{1};
-  const bool has_groups = GENERATE(true, false);
   shop.write({{.key = "1", .value = "ana:5"}, {.key = "2", .value = "rui:7"}});
-  shop.run_to_end(shop.query(has_groups));
+  shop.run_to_end(totals_by_customer());
   shop.write({{.key = "2"}});
   shop.await_compaction_of("2");
-  shop.run_to_end(shop.query(has_groups));
-  CHECK(shop.output() == shop.expected(has_groups));
+  shop.run_to_end(totals_by_customer());
+  CHECK(shop.output() == shop.expected());
   CHECK_THAT(shop.log, Contains("because it has missed deletions"));
-}
-
-TEST_CASE("tables on nodes: a join that stored no rows goes on, and writes only the results that differ") {
-  shop_fixture shop;
-  for (int i = 0; i < 20; ++i)
-    shop.write({{.key = std::to_string(i), .value = (i == 0 ? "rui:" : "ana:") + std::to_string(i)}});
-  shop.run_to_end(shop.join_without_rows());
-  shop.table.lands["rui"] = "FR";
-  shop.write({{.key = "1"}, {.key = "2", .value = "ana:50"}});
-  shop.run_to_end(shop.query(false));
-  CHECK(shop.output() == shop.expected(false));
-  CHECK(shop.w.read("out").size() == 23);
-
-  // An earlier worker has the partitions once more.
-  shop.write({{.key = "3", .value = "rui:51"}, {.key = "4"}});
-  shop.run_to_end(shop.join_without_rows());
-  shop.run_to_end(shop.query(false));
-  CHECK(shop.output() == shop.expected(false));
-  CHECK(shop.w.read("out").size() == 25);
-}
-
-TEST_CASE("tables on nodes: a join that stored no rows and has missed deletions still stops") {
-  shop_fixture shop{1};
-  shop.write({{.key = "1", .value = "ana:5"}, {.key = "2", .value = "rui:7"}});
-  shop.run_to_end(shop.join_without_rows());
-  shop.write({{.key = "2"}});
-  shop.await_compaction_of("2");
-  CHECK_THAT(shop.failure_of(shop.query(false)).message, Contains("may keep deleted keys"));
 }
 
 TEST_CASE("tables on nodes: an output topic that was deleted is filled again") {
   shop_fixture shop;
-  const bool has_groups = GENERATE(true, false);
   shop.write({{.key = "1", .value = "ana:5"}, {.key = "2", .value = "rui:7"}});
-  shop.run_to_end(shop.query(has_groups));
+  shop.run_to_end(totals_by_customer());
   client::admin{shop.w.cluster()}.delete_topic("out").value();
-  shop.run_to_end(shop.query(has_groups));
-  CHECK(shop.output() == shop.expected(has_groups));
+  shop.run_to_end(totals_by_customer());
+  CHECK(shop.output() == shop.expected());
   CHECK_THAT(shop.log, Contains("because the output topic out is new"));
-}
-
-TEST_CASE("tables on nodes: results that retention has removed are not written again") {
-  shop_fixture shop{1};
-  shop.write({{.key = "1", .value = "ana:5"}, {.key = "2", .value = "rui:7"}});
-  shop.run_to_end(shop.join_without_rows());
-  client::admin{shop.w.cluster()}.delete_records({"out", 0}, 1).value();
-  shop.table.lands["rui"] = "FR";
-  shop.run_to_end(shop.query(false));
-  CHECK(shop.output() == latest_values{{"2", "FR:7"}});
-  CHECK_THAT(shop.log, Contains("old records of topic out have been deleted"));
 }
 
 TEST_CASE("tables on nodes: a seek passes an earlier version of a row that was too large") {
   shop_fixture shop{1};
   shop.write({{.key = "1", .value = "ana:5" + std::string(1 << 19, ' ')}});
   shop.write({{.key = std::string(5000, 'k'), .value = "ana:1"}, {.key = "1", .value = "ana:6"}});
-  CHECK_THAT(shop.failure_of(shop.query(true)).hint, Contains("--topic orders --partition 0 --to 1"));
+  CHECK_THAT(shop.failure_of(totals_by_customer()).hint, Contains("--topic orders --partition 0 --to 1"));
   client::admin{shop.w.cluster()}.seek_group("app", {{{"orders", 0}, 2}}).value();
-  shop.run_to_end(shop.query(true));
-  CHECK(shop.output() == latest_values{{"PT", "6/6"}});
-}
-
-TEST_CASE("tables on nodes: a join refuses a new table with more partitions") {
-  shop_fixture shop{1};
-  shop.write({{.key = "1", .value = "ana:5"}});
-  shop.run_to_end(shop.query(false));
-  client::admin{shop.w.cluster()}.delete_topic("orders").value();
-  shop.w.create_topic("orders", 2);
-  CHECK_THAT(shop.failure_of(shop.query(false)).message, Contains("keys may be in other partitions"));
+  shop.run_to_end(totals_by_customer());
+  CHECK(shop.output() == latest_values{{"ana", "6"}});
 }
 
 TEST_CASE("tables on nodes: the changelog of the rows gains partitions with the input") {
   shop_fixture shop{1};
   const client::admin admin{shop.w.cluster()};
   shop.write({{.key = "1", .value = "ana:5"}});
-  const auto worker = shop.start(shop.query(true));
+  const auto worker = shop.start(totals_by_customer());
   shop.await_quiet();
   admin.alter_topic({"orders", 2, {{"allow.more.partitions", "true"}}}).value();
   shop.write({{.key = "2", .value = "ana:6", .partition = 1}});
-  CHECK(shop.w.run_until([&] { return shop.output() == shop.expected(true); }, 1min));
+  CHECK(shop.w.run_until([&] { return shop.output() == shop.expected(); }, 1min));
   CHECK_THAT(shop.log, Contains("topic orders has gained partitions") && !Contains("retention deletes"));
   shop.stop(worker);
 
   admin.alter_topic({"orders", 3, {{"cleanup.policy", "compact,delete"}, {"retention.ms", "7d"}}}).value();
   shop.write({{.key = "3", .value = "ana:7", .partition = 2}});
-  shop.run_to_end(shop.query(true));
-  CHECK(shop.output() == latest_values{{"PT", "18/5"}});
+  shop.run_to_end(totals_by_customer());
+  CHECK(shop.output() == latest_values{{"ana", "18"}});
   CHECK_THAT(shop.log, Contains("retention deletes old rows of topic orders"));
 }
 

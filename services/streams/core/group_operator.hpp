@@ -5,12 +5,11 @@
 
 namespace pessoa::streams {
 
-class group_operator final : public stream_operator, private detail::group_entries {
+class group_operator final : public stream_operator {
 public:
   group_operator(task_context& context, const detail::group_node& node, store& state);
 
   void push(const element& change, size_t input) override;
-  [[nodiscard]] uint64_t withdrawn_results() const { return static_cast<uint64_t>(withdrawn_); }
 
   // With each commit: the position in the repartition.
   void save_position(std::optional<int64_t> position, int32_t epoch);
@@ -20,25 +19,14 @@ public:
   [[nodiscard]] int64_t corrected_offset(int64_t group_offset) const;
 
 private:
-  std::optional<std::string_view> get(std::string_view key) override;
-  void put(std::string_view key, std::string_view value) override;
-  void erase(std::string_view key) override;
-  std::optional<entry> first(std::string_view prefix, std::string_view from) override;
-
   int64_t apply(void* state, std::string_view change);
-  bool replace_record_key(bool had_result, bool had_own_key, int64_t time);
-  const std::string& key_in(char space);
-  const std::string& entry_key(std::string_view key);
 
   const detail::group_node& node_;
   store& state_;
   detail::box tombstone_;
-  int64_t position_ = -1, applied_end_ = 0, withdrawn_ = 0;
+  int64_t position_ = -1, applied_end_ = 0;
   int32_t epoch_ = -1;
   bool has_applied_ = false; // since the last commit
-
-  std::string_view group_; // of the change in hand
-  detail::group_result result_;
   std::string key_;
 };
 

@@ -5,7 +5,6 @@
 #include "schema/topic_config.hpp"
 #include "services/streams/core/column_tags.hpp"
 #include "services/streams/core/remedies.hpp"
-#include "services/streams/core/reread_tag.hpp"
 #include "services/streams/core/statement_tag.hpp"
 
 #include <algorithm>
@@ -83,12 +82,10 @@ result<std::string> define(const repartition_node& node) {
 std::string define_rows(const graph& in, size_t index) {
   auto out = joined("rows of a table; codec version ", std::get<row_node>(in.nodes[index].kind).version);
   for (const auto reader : in.readers_of(index)) {
-    const auto* repartition = std::get_if<repartition_node>(&in.nodes[reader].kind);
-    if (repartition == nullptr) continue;
     std::set<std::string> aggregates;
     for (const auto group : in.readers_of(reader + 1))
       aggregates.insert(std::get<group_node>(in.nodes[group].kind).name);
-    out += "; grouped by " + repartition->name + " for";
+    out += "; grouped by " + std::get<repartition_node>(in.nodes[reader].kind).name + " for";
     for (const auto& name : aggregates)
       out += " " + name;
   }
@@ -230,15 +227,10 @@ private:
   }
 
   result<void> add_rows(size_t index, const row_node& rows) {
-    const auto readers = out_.graph.readers_of(index);
-    if (readers.empty())
+    if (out_.graph.readers_of(index).empty())
       return refuse_topology("nothing uses the table " + pessoa::quoted(rows.name),
                              "follow read_table() with group_by() and an aggregate");
-    auto& into = out_.stages[stage_of_[index]];
-    into.has_rows = true;
-    if (const auto* sink = std::get_if<sink_node>(&nodes_[readers.front()].kind))
-      into.row_output = sink->topic;
-    out_.names.back().is_recorded = !into.row_output;
+    out_.stages[stage_of_[index]].has_rows = true;
     return {};
   }
 
@@ -263,7 +255,7 @@ result<std::shared_ptr<const plan>> plan::make(const detail::graph& from) {
   out->uses_event_time = std::ranges::any_of(from.nodes, needs_event_time);
   PESSOA_CHECK(planner{*out}.run());
   for (const auto& [name, text] : from.tags)
-    if (name != statement_tag && name != reread_tag && !is_column_tag(name) && out->find(name) == nullptr)
+    if (name != statement_tag && !is_column_tag(name) && out->find(name) == nullptr)
       return refuse_topology("no operator has the tagged name " + pessoa::quoted(name),
                              "tag the name of a store or a key_by");
   return std::shared_ptr<const plan>{std::move(out)};

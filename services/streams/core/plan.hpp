@@ -27,7 +27,6 @@ struct stage {
   std::vector<std::string> outputs; // topics, those of repartitions too
   // A stage with a row_node has one input and one store.
   bool has_rows = false;
-  std::optional<std::string> row_output; // the topic of its results, if it has no aggregates
 };
 
 // In the definition of windows, before the name of their calendar.
@@ -45,9 +44,6 @@ struct named_part {
   size_t stage = 0;       // that has its state, or reads its topic
   bool repartitions = false;
   bool has_changelog = false;
-  // False for rows without aggregates. A reread can always make them again, so they may come and go, and workers of earlier
-  // releases can still start.
-  bool is_recorded = true;
   bool stems_from_rows = false; // so it gets the whole table when it is new
 };
 

@@ -8,10 +8,7 @@
 
 namespace pessoa::streams {
 
-namespace {
-
-client::error with_standard_remedy(remedy_wording wording, client::error why,
-                                   const std::string& application) {
+client::error with_remedy_for(remedy_wording wording, client::error why, const std::string& application) {
   const auto text = [wording](remedy_code code) { return remedy_text(code, wording); };
   const auto or_tolerate = ", or " + text(remedy_code::tolerate_bad_records);
   const auto start_over = "start over with: " + command_for("streams reset", application, "--yes");
@@ -34,19 +31,9 @@ client::error with_standard_remedy(remedy_wording wording, client::error why,
   return why;
 }
 
-} // namespace
-
-client::error with_remedy_for(remedy_wording wording, client::error why, const std::string& application) {
-  // A table's remedy is worded where its row is read, because it names the offset.
-  if (why.reason == error_reason::record_not_decodable
-      && why.hint != with_standard_remedy(remedy_wording::library, why, application).hint)
-    return why;
-  return with_standard_remedy(wording, std::move(why), application);
-}
-
 client::error application_error(ec code, std::string message, error_reason reason,
                                 const std::string& application) {
-  return with_standard_remedy(remedy_wording::library, {code, std::move(message), reason}, application);
+  return with_remedy_for(remedy_wording::library, {code, std::move(message), reason}, application);
 }
 
 } // namespace pessoa::streams

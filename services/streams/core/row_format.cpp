@@ -1,7 +1,5 @@
 #include "services/streams/core/row_format.hpp"
 
-#include "services/streams/core/store.hpp"
-
 #include <algorithm>
 #include <initializer_list>
 #include <tuple>
@@ -35,19 +33,19 @@ detail::state_type row_entry::type() {
   const auto encode = [](const void* value, std::string& out) {
     const auto& row = *static_cast<const row_entry*>(value);
     append_number(out, row.generation);
-    append_flags(out, {row.has_columns, row.is_bad, row.must_send, row.is_unverified, row.has_result});
+    append_flags(out, {row.has_columns, row.is_bad, row.must_send});
     append_sized(out, row.columns);
     append_sized(out, row.items);
-    append_sized(out, row.lookups);
+    append_sized(out, {}); // a field that is always empty
     return true;
   };
   const auto decode = [](std::string_view in) {
     row_entry row;
     row.generation = take_number(in);
-    take_flags(in, {&row.has_columns, &row.is_bad, &row.must_send, &row.is_unverified, &row.has_result});
+    take_flags(in, {&row.has_columns, &row.is_bad, &row.must_send});
     row.columns = take_sized(in);
     row.items = take_sized(in);
-    row.lookups = take_sized(in);
+    take_sized(in);
     return detail::make_box(std::move(row));
   };
   return {encode, decode};
@@ -59,7 +57,7 @@ detail::state_type row_progress::type() {
     for (const auto number : {of.position, of.group_offset, of.generation, of.rows, of.bad_rows,
                               of.read_until, static_cast<int64_t>(of.at)})
       append_number(out, number);
-    append_flags(out, {of.comparison.is_on, of.comparison.trusts_output, of.comparison.lacks_output});
+    append_number(out, 0); // a field that is always 0
     append_sized(out, of.statement);
     append_sized(out, of.output_ids);
     return true;
@@ -70,7 +68,7 @@ detail::state_type row_progress::type() {
          {&of.position, &of.group_offset, &of.generation, &of.rows, &of.bad_rows, &of.read_until})
       *number = take_number(in);
     of.at = static_cast<step>(take_number(in));
-    take_flags(in, {&of.comparison.is_on, &of.comparison.trusts_output, &of.comparison.lacks_output});
+    take_number(in);
     of.statement = take_sized(in);
     of.output_ids = take_sized(in);
     return detail::make_box(std::move(of));
@@ -96,16 +94,6 @@ void encode_items(std::vector<detail::contribution::item>& items, std::string& o
     for (auto i = begin; i < end; ++i)
       append_sized(out, items[i].value);
   }
-}
-
-void encode_lookups(std::vector<uint64_t>& lookups, std::string& out) {
-  out.clear();
-  if (lookups.size() > 1) {
-    std::sort(lookups.begin(), lookups.end());
-    lookups.erase(std::unique(lookups.begin(), lookups.end()), lookups.end());
-  }
-  for (const auto digest : lookups)
-    append_sortable(out, static_cast<int64_t>(digest));
 }
 
 group_items take_group(std::string_view& items) {

@@ -17,29 +17,17 @@ struct row_entry {
   int64_t generation = -1; // of the reread that has last seen the row
   bool has_columns = false;
   bool is_bad = false;
-  bool must_send = false;     // its next refresh sends its contribution even if that is unchanged
-  bool is_unverified = false; // a reread has left it to the output topic to say what was written
-  bool has_result = false;    // `items` is what was written as its result, not the inputs of groups
+  bool must_send = false; // its next refresh sends its contribution even if that is unchanged
   std::string
       columns;       // without them: why its record cannot be read and a newline, or nothing if it is deleted
   std::string items; // by encode_items()
-  std::string lookups; // by encode_lookups()
 
   static detail::state_type type();
 };
 
-// See comparing_row_operator.hpp.
-struct output_comparison {
-  bool is_on = false;
-  bool trusts_output = false; // results that cannot be compared are taken as written
-  bool lacks_output = false;  // the output topic could not be read, or had lost records
-
-  friend bool operator==(const output_comparison&, const output_comparison&) = default;
-};
-
 // Of a row task, as of a commit.
 struct row_progress {
-  enum class step : uint8_t { following, rereading, comparing };
+  enum class step : uint8_t { following, rereading };
 
   int64_t position = -1;     // in the input; -1: its start
   int64_t group_offset = -1; // that was committed with this
@@ -51,16 +39,13 @@ struct row_progress {
   // -- of the latest reread ---
   step at = step::following;
   int64_t read_until = 0; // earlier records have been read before
-  output_comparison comparison;
 
   friend bool operator==(const row_progress&, const row_progress&) = default;
   static detail::state_type type();
 };
 
-// These sort their arguments, so that equal contributions have equal bytes.
+// Sorts the items, so that equal contributions have equal bytes.
 void encode_items(std::vector<detail::contribution::item>& items, std::string& out);
-void encode_lookups(std::vector<uint64_t>& lookups, std::string& out);
-inline constexpr size_t lookup_bytes = 8;
 
 // The items of a contribution for one group.
 struct group_items {

@@ -2,8 +2,6 @@
 
 #include "schema/base/shell_word.hpp"
 #include "schema/topic_config.hpp"
-#include "services/streams/core/remedies.hpp"
-#include "services/streams/core/statement_tag.hpp"
 
 #include <algorithm>
 
@@ -13,6 +11,10 @@ namespace {
 
 constexpr size_t row_overhead_bytes = 64; // its time, offset, generation, flags and lengths
 
+bool fits_one_row(std::string_view columns, std::string_view items) {
+  return row_overhead_bytes + columns.size() + items.size() <= detail::row_bytes_max;
+}
+
 } // namespace
 
 row_operator::row_operator(task_context& context, const detail::row_node& node, store& state)
@@ -20,10 +22,7 @@ row_operator::row_operator(task_context& context, const detail::row_node& node, 
   state_.set_type(row_space, row_entry::type());
   state_.set_type(progress_space, row_progress::type());
   load_progress();
-  if (node_.joins)
-    joins_.emplace(node_.joins, context.options.wake);
-  else if (!is_rereading())
-    begin_sweep();
+  if (!is_rereading()) begin_sweep();
 }
 
 // -- records ---
@@ -40,7 +39,7 @@ bool row_operator::read(const client::received& record) {
     made_.bad = e.what();
   }
   if (!has_row_) columns_ = made_.bad ? shown_reason(*made_.bad) + '\n' : std::string{};
-  if (has_row_ && is_first_read_) contribute({*record.key, columns_, record.partition, record.offset, true});
+  if (has_row_ && is_first_read_) contribute({*record.key, columns_});
   if (made_.bad && is_first_read_)
     reject_row(*made_.bad);
   else if (!record.key && is_first_read_)
@@ -52,10 +51,7 @@ void row_operator::reject_row(const std::string& reason) {
   try {
     context_.reject_undecodable(reason);
   } catch (task_failure& failure) {
-    const bool is_sql = context_.options.of->graph.tags.contains(statement_tag);
-    auto& why = failure.why;
-    why = with_remedy_for(is_sql ? remedy_wording::sql : remedy_wording::library, why, {});
-    why.hint += "; or correct or delete the row, and " + pass_version();
+    failure.why.hint += "; or correct or delete the row, and " + pass_version();
     throw;
   }
 }
@@ -66,10 +62,6 @@ std::string row_operator::pass_version() const {
          + command_for("group seek", context_.options.of->application(), "--topic",
                        context_.stage().inputs.front().topic, "--partition", context_.options.partition,
                        "--to", context_.present.offset + 1);
-}
-
-std::string row_operator::describe_long_key(std::string_view key) const {
-  return joined("its key has ", key.size(), " bytes, more than ", key_bytes_max);
 }
 
 bool row_operator::holds_record(const row_entry& row) const {
@@ -90,26 +82,22 @@ void row_operator::store_record(store::slot at, int64_t time) {
 bool row_operator::defer(store::slot at) {
   auto& row = row_of(at);
   row.must_send = true;
-  row.is_unverified = false;
   note_change(at);
-  if (!fits(key_of(at), row.columns.size(), row.items.size(), row.lookups.size())) return false;
+  if (!fits_one_row(row.columns, row.items)) return false;
   if (is_first_read_) set_bad(at, made_.bad.has_value(), true);
   return true;
 }
 
 // read() has computed it only for a record that it had to judge.
 void row_operator::compute_record(std::string_view key) {
-  if (has_row_ && !is_first_read_)
-    contribute({key, columns_, context_.options.partition, context_.present.offset, true});
+  if (has_row_ && !is_first_read_) contribute({key, columns_});
 }
 
 // -- contributions ---
 
 void row_operator::clear_contribution() {
   made_.items.clear();
-  made_.lookups.clear();
   made_.bad.reset();
-  made_.is_too_large = false;
 }
 
 void row_operator::contribute(const detail::stored_row& row) {
@@ -121,32 +109,20 @@ void row_operator::contribute(const detail::stored_row& row) {
 
 bool row_operator::encode_contribution(store::slot at) {
   encode_items(made_.items, items_);
-  encode_lookups(made_.lookups, lookups_);
-  if (made_.is_too_large && !made_.bad) return false;
-  return fits(key_of(at), row_of(at).columns.size(), items_.size(), lookups_.size());
+  return fits_one_row(row_of(at).columns, items_);
 }
 
-void row_operator::store_contribution(store::slot at, bool is_result, bool was_judged) {
+void row_operator::store_contribution(store::slot at, bool was_judged) {
   auto& row = row_of(at);
   set_bad(at, made_.bad.has_value(), was_judged);
   if (!row.has_columns && !row.is_bad) return remove(at);
-  if (row.items == items_ && row.lookups == lookups_ && !row.must_send && !row.is_unverified
-      && row.has_result == is_result)
-    return;
-  update_index(key_of(at), row.lookups, lookups_);
+  if (row.items == items_ && !row.must_send) return;
   std::string{items_}.swap(row.items);
-  std::string{lookups_}.swap(row.lookups);
-  row.must_send = row.is_unverified = false;
-  row.has_result = is_result;
+  row.must_send = false;
   note_change(at);
 }
 
 // -- rows ---
-
-bool row_operator::fits(std::string_view key, size_t columns, size_t items, size_t lookups) {
-  const auto index_bytes = lookups / lookup_bytes * (index_prefix_bytes + key.size());
-  return row_overhead_bytes + columns + items + lookups + index_bytes <= detail::row_bytes_max;
-}
 
 store::slot row_operator::find_row(std::string_view key) {
   return state_.find(key_.assign(1, row_space).append(key));
@@ -169,35 +145,17 @@ void row_operator::set_bad(store::slot at, bool is_bad, bool was_judged) {
   ++context_.counts.bad_rows;
   context_.counts.last_bad_row = context_.describe(context_.present) + ": " + shown_reason(*made_.bad);
   context_.warnings["bad row"] =
-      "a stored row has turned bad, and is left out until it or a joined row is corrected: "
-      + context_.counts.last_bad_row;
-}
-
-void row_operator::update_index(std::string_view key, std::string_view before, std::string_view after) {
-  while (!before.empty() || !after.empty()) {
-    const auto old_digest = before.substr(0, lookup_bytes), new_digest = after.substr(0, lookup_bytes);
-    const bool was_used = !before.empty() && (after.empty() || old_digest <= new_digest);
-    const bool is_used = !after.empty() && (before.empty() || new_digest <= old_digest);
-    if (was_used) before.remove_prefix(lookup_bytes);
-    if (is_used) after.remove_prefix(lookup_bytes);
-    if (was_used == is_used) continue;
-    key_.assign(1, index_space).append(is_used ? new_digest : old_digest).append(key);
-    if (is_used)
-      state_.insert(key_);
-    else if (const auto entry = state_.find(key_))
-      state_.erase(entry);
-  }
+      "a stored row has turned bad, and is left out until it is corrected: " + context_.counts.last_bad_row;
 }
 
 // The store takes a changed entry for as large as it was at the last commit.
 void row_operator::note_change(store::slot at) {
   const auto& row = row_of(at);
   state_.changed(at);
-  context_.state_bytes += row.columns.size() + row.items.size() + row.lookups.size();
+  context_.state_bytes += row.columns.size() + row.items.size();
 }
 
 void row_operator::remove(store::slot at) {
-  update_index(key_of(at), row_of(at).lookups, {});
   if (row_of(at).is_bad) --progress_.bad_rows;
   --progress_.rows;
   state_.erase(at);

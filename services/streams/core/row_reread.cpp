@@ -1,5 +1,4 @@
 // Stores a row task's position with each commit, and decides when its rows no longer fit the partition.
-#include "services/streams/core/reread_tag.hpp"
 #include "services/streams/core/row_operator.hpp"
 #include "services/streams/core/statement_tag.hpp"
 
@@ -11,7 +10,6 @@ namespace pessoa::streams {
 void row_operator::load_progress() {
   const auto& tags = context_.options.of->graph.tags;
   if (const auto tag = tags.find(statement_tag); tag != tags.end()) statement_ = tag->second;
-  if (const auto tag = tags.find(reread_tag); tag != tags.end()) statement_ += "; " + tag->second;
   progress_.statement = statement_;
   if (const auto stored = state_.find(std::string(1, progress_space)))
     saved_ = progress_ = *static_cast<const row_progress*>(stored->value.get());
@@ -22,7 +20,7 @@ std::optional<int64_t> row_operator::save_progress(std::optional<int64_t> positi
   had_backlog_ = backlog > 0;
   progress_.position = position.value_or(progress_.position);
   if (progress_.position < 0) return std::nullopt;
-  progress_.group_offset = offset_to_commit();
+  progress_.group_offset = progress_.position;
   if (saved_ != progress_) {
     state_.put(std::string(1, progress_space))->value = detail::make_box(progress_);
     saved_ = progress_;
@@ -47,10 +45,7 @@ row_operator::start row_operator::resume(int64_t group_offset, bool has_missed_d
         joined("its rows are those up to offset ", progress_.group_offset, ", and the group has ",
                group_offset < 0 ? "no offset" : joined("offset ", group_offset));
   else if (progress_.statement != statement_)
-    out.reread_cause = progress_.statement.substr(0, progress_.statement.find(reread_types_label))
-                               == statement_.substr(0, statement_.find(reread_types_label))
-                           ? "the types or defaults of its columns have changed"
-                           : "the statement has changed";
+    out.reread_cause = "the statement has changed";
   else if (new_output != nullptr)
     out.reread_cause = "the output topic " + new_output->name + " is new";
   else if (has_missed_deletions)
@@ -65,7 +60,6 @@ void row_operator::begin_reread(int64_t group_offset) {
   const auto read_before = std::max(progress_.position, is_rereading() ? progress_.read_until : 0);
   // Without an offset, the topic may be a new one.
   progress_.read_until = group_offset < 0 ? group_offset : std::max(group_offset, read_before);
-  progress_.comparison = {};
   progress_.at = row_progress::step::rereading;
   progress_.position = -1;
   progress_.statement = statement_;
@@ -74,14 +68,10 @@ void row_operator::begin_reread(int64_t group_offset) {
 }
 
 void row_operator::reached_end() {
-  if (progress_.at == row_progress::step::rereading) enter_step(row_progress::step::following);
-}
-
-void row_operator::enter_step(row_progress::step next) {
-  progress_.at = next;
+  if (!is_rereading()) return;
+  progress_.at = row_progress::step::following;
   needs_commit_ = true;
-  // With joins, the sweep of the opening is still to be taken.
-  if (!is_rereading() && !joins_) begin_sweep();
+  begin_sweep();
 }
 
 } // namespace pessoa::streams

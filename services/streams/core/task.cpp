@@ -82,7 +82,7 @@ std::unique_ptr<stream_operator> task::make_operator(size_t node, time_origins& 
   auto& state = *stores.at(node);
   if (const auto* of = std::get_if<table_node>(&kind)) return make_table(context_, *of, state);
   if (const auto* of = std::get_if<row_node>(&kind)) {
-    auto rows = make_rows(*of, state);
+    auto rows = std::make_unique<row_operator>(context_, *of, state);
     rows_ = rows.get();
     return rows;
   }
@@ -128,10 +128,6 @@ result<size_t> task::run(timestamp wall, const limits& limit) {
       each.trim(limit.cache_bytes / stores_.size());
   }));
   return steps;
-}
-
-result<void> task::compare_with(const client::records& results, size_t cache_bytes) {
-  return guarded([&] { take_results(results, cache_bytes); });
 }
 
 bool task::close_due(size_t& budget) {

@@ -2,8 +2,8 @@
 // committed_state.
 #pragma once
 
-#include "services/streams/core/comparing_row_operator.hpp"
 #include "services/streams/core/group_operator.hpp"
+#include "services/streams/core/row_operator.hpp"
 #include "services/streams/core/task_input.hpp"
 
 #include <deque>
@@ -13,7 +13,7 @@ namespace pessoa::streams {
 // Of the tables in a task, now.
 struct table_status {
   uint64_t backlog = 0; // refreshes that are due
-  uint64_t missing_rows = 0, missing_results = 0;
+  uint64_t missing_rows = 0;
 };
 
 // The content of one transaction.
@@ -57,13 +57,6 @@ public:
   // -- tables ---
   // Null unless the stage reads a table's rows.
   [[nodiscard]] row_operator* rows() const { return rows_; }
-  // The same operator, if its rows have no aggregates; otherwise null.
-  [[nodiscard]] comparing_row_operator* result_rows() const { return result_rows_; }
-  [[nodiscard]] bool awaits_output() const {
-    return result_rows_ != nullptr && result_rows_->awaits_output();
-  }
-  // Passes records of the output topic to result_rows().
-  result<void> compare_with(const client::records& results, size_t cache_bytes);
   // One of the operators that apply the changes in this input; null if it has none.
   [[nodiscard]] const group_operator* groups_of(size_t input) const;
   [[nodiscard]] table_status tables() const;
@@ -77,10 +70,8 @@ private:
   bool close_due(size_t& budget);
   bool step(timestamp wall);
   void trim_between_steps(size_t cache_bytes);
-  std::unique_ptr<row_operator> make_rows(const detail::row_node& node, store& state);
   size_t run_rows(timestamp wall, const limits& limit);
   bool step_rows(timestamp wall);
-  void take_results(const client::records& results, size_t cache_bytes);
   void save_tables(commit_batch& batch);
   template <class Work>
   result<void> guarded(Work work);
@@ -90,7 +81,6 @@ private:
   std::vector<std::unique_ptr<stream_operator>> operators_; // each behind its inputs
   std::vector<timed_operator*> timed_;                      // likewise
   row_operator* rows_ = nullptr;
-  comparing_row_operator* result_rows_ = nullptr;
   std::vector<std::pair<size_t, group_operator*>> groups_; // each with the number of its input
   std::deque<task_input> inputs_;
   std::vector<std::optional<int64_t>> committed_positions_;

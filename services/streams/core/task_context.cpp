@@ -56,7 +56,6 @@ void record_counts::add_to(metrics& totals) const {
   totals.unmatched_records += unmatched;
   totals.null_records += nulls.count;
   totals.bad_records += bad.count;
-  totals.withdrawn_results += withdrawn_results;
   totals.bad_rows += bad_rows;
 }
 

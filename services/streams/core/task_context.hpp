@@ -26,7 +26,6 @@ struct task_options {
   // An empty input is waited for unless it was at its end at most this long before the other's record arrived.
   std::chrono::milliseconds end_validity{0};
   std::chrono::milliseconds wait_after_idle{0};
-  std::function<void()> wake = {};               // any thread calls it when joined tables have changed
   std::shared_ptr<client::split_keys> keys = {}; // of the stage; null if it has only repartitions as inputs
 };
 
@@ -44,8 +43,8 @@ struct record_counts {
   std::string last_bad_reason;
   int64_t last_late_time = 0;  // its record's timestamp, which in a repartition is its event time
   std::string last_late_place; // of its input record, if it has come through a repartition with that
-  uint64_t withdrawn_results = 0, bad_rows = 0;
-  std::string last_withdrawal, last_bad_row;
+  uint64_t bad_rows = 0;
+  std::string last_bad_row;
 
   void add_to(metrics& totals) const;
 };

@@ -18,25 +18,14 @@ void task::trim_between_steps(size_t cache_bytes) {
     each.trim(std::max(cache_bytes / stores_.size(), scan_cache_bytes_min));
 }
 
-std::unique_ptr<row_operator> task::make_rows(const detail::row_node& node, store& state) {
-  if (!context_.stage().row_output) return make_group_rows(context_, node, state);
-  auto rows = std::make_unique<comparing_row_operator>(context_, node, state);
-  result_rows_ = rows.get();
-  return rows;
-}
-
 // Refreshes and records take turns, so neither holds the other up.
 size_t task::run_rows(timestamp wall, const limits& limit) {
-  is_held_ = false;
-  if (awaits_output()) return 0;
-  const auto tables_in_use = rows_->begin_work();
   size_t steps = 0;
-  while (tables_in_use && !awaits_output() && steps < limit.steps
-         && uncommitted_bytes() < limit.uncommitted_bytes) {
+  while (steps < limit.steps && uncommitted_bytes() < limit.uncommitted_bytes) {
     const auto before = steps;
     context_.original = nullptr;
     intact_ = false;
-    if (rows_->refresh_next(wall)) ++steps;
+    if (rows_->refresh_next()) ++steps;
     intact_ = true;
     if (step_rows(wall)) ++steps;
     if (steps == before) break;
@@ -52,8 +41,6 @@ bool task::step_rows(timestamp wall) {
     rows_->reached_end();
     return true;
   }
-  is_held_ = input.is_held();
-  if (is_held_) return false;
   const auto row = input.next_row(wall);
   if (rows_->read(*context_.original)) {
     intact_ = false;
@@ -62,13 +49,6 @@ bool task::step_rows(timestamp wall) {
   }
   input.finish_row(row.time);
   return true;
-}
-
-void task::take_results(const client::records& results, size_t cache_bytes) {
-  for (const auto& each : results) {
-    result_rows_->compare_with(each);
-    trim_between_steps(cache_bytes);
-  }
 }
 
 // The batch has the positions of the inputs, and afterwards the offsets to commit.
@@ -87,11 +67,7 @@ const group_operator* task::groups_of(size_t input) const {
 }
 
 table_status task::tables() const {
-  table_status out;
-  if (rows_ != nullptr) out = {rows_->backlog(), rows_->bad_rows()};
-  for (const auto& [input, groups] : groups_)
-    out.missing_results += groups->withdrawn_results();
-  return out;
+  return rows_ != nullptr ? table_status{rows_->backlog(), rows_->bad_rows()} : table_status{};
 }
 
 } // namespace pessoa::streams

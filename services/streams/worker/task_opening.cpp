@@ -59,7 +59,7 @@ routine<void> task_runner::open(session& at) {
   if (!started) co_return fatal(started.error());
   for (size_t i = 0; i < stage_.inputs.size(); ++i)
     PESSOA_AWAIT_CHECK(recall_keys(i, at.committed[i], key_mark_in(offsets, at.readers[i].at())));
-  if (stage_.has_rows) PESSOA_AWAIT_CHECK(resume_rows(at));
+  if (stage_.has_rows) resume_rows(at);
   co_return result<void>{};
 }
 
@@ -166,11 +166,10 @@ result<void> task_runner::start(session& at, const std::vector<client::group_pos
   if (const auto scope = key_scope_of(*worker_.of, stage_index_, compacted); !scope.topics.empty())
     keys = worker_.surveys.try_emplace(stage_index_, scope, worker_.layout.task_counts[stage_index_])
                .first->second.keys();
-  PESSOA_TRY(at.core,
-             task::open({worker_.of, stage_index_, partition_, worker_.layout.task_counts,
-                         worker_.options.on_bad_record, worker_.options.close_when_idle, worker_.idle_after,
-                         end_validity, worker_.options.wait_after_idle, worker_.cluster.waker(), keys},
-                        state));
+  PESSOA_TRY(at.core, task::open({worker_.of, stage_index_, partition_, worker_.layout.task_counts,
+                                  worker_.options.on_bad_record, worker_.options.close_when_idle,
+                                  worker_.idle_after, end_validity, worker_.options.wait_after_idle, keys},
+                                 state));
   for (const auto& input : stage_.inputs) {
     const client::topic_partition from{input.topic, partition_};
     const auto& topic = worker_.layout.topics.at(input.topic);

@@ -87,7 +87,6 @@ routine<void> task_runner::serve() {
   running_ = true;
   auto gate_interval = gate_interval_min;
   for (auto commit_due = cluster.now();;) {
-    if (at.core->awaits_output()) PESSOA_AWAIT_CHECK(compare_with_output(at));
     const auto limit = limits();
     PESSOA_CO_CHECK(feed(at));
     const auto steps = at.core->run(cluster.core()->wall(), limit);
@@ -224,7 +223,6 @@ routine<void> task_runner::commit(session& at) {
   metrics counted;
   batch->counts.add_to(counted);
   counted.missing_rows = batch->tables.missing_rows;
-  counted.missing_results = batch->tables.missing_results;
   report_.begin_commit(counted, offsets.positions);
   if (!offsets.positions.empty()) append_backlog(offsets.positions.front().metadata, batch->tables.backlog);
   PESSOA_AWAIT(const auto ends, at.writer.commit(*batch, offsets, describe));
@@ -277,7 +275,6 @@ void task_runner::report(const session& at, const record_counts& counts) {
   if (counts.late.count > 0) times.late_ms = worker_.cluster.core()->wall().value();
   if (counts.unmatched > 0) times.unmatched_ms = worker_.cluster.core()->wall().value();
   auto& causes = worker_.findings.latest_causes;
-  if (counts.withdrawn_results > 0) causes.result = counts.last_withdrawal;
   if (counts.bad.count > 0 && at.core->tables().missing_rows > 0)
     causes.row = at.core->context().describe(counts.bad.last) + ": " + counts.last_bad_reason;
   if (!counts.last_bad_row.empty()) causes.row = counts.last_bad_row;

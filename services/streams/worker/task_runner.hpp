@@ -31,7 +31,6 @@ struct worker_context {
   metrics totals = {};
   std::map<std::string, instant> logged_at = {};
   std::map<size_t, client::key_survey> surveys = {}; // of the stages that have external inputs
-  bool is_reading_output = false;                    // a task compares its rows with the output topic
   description_watch descriptions{cluster, *of};
 
   // At most once a minute for each subject.
@@ -81,11 +80,8 @@ private:
   result<void> on_read_error(session& at, size_t input, const error& why);
   result<void> on_missed_deletions(const session& at, size_t input, const client::missed_deletions& missed);
   routine<void> ensure_row_changelog();
-  routine<void> resume_rows(session& at);
-  routine<void> check_earlier_deletions(session& at);
+  void resume_rows(session& at);
   result<void> reread_after(const session& at, const client::missed_deletions& missed);
-  routine<void> compare_with_output(session& at);
-  routine<bool> read_results(session& at, client::known_topic output, int32_t partition);
   routine<void> commit(session& at);
   result<void> take_receipts(const session& at, const commit_batch& batch);
   result<void> apply_to_tables(const commit_batch& batch, const std::vector<int64_t>& ends);

@@ -69,7 +69,6 @@ public:
         PESSOA_AWAIT_CHECK(ensure_internal(part, plan_.graph.repartition_topic(part.name), false));
       if (part.has_changelog)
         PESSOA_AWAIT_CHECK(ensure_internal(part, changelog_topic(plan_.application(), part.name), true));
-      if (!part.is_recorded) wanted_.names.erase(part.name);
     }
     if (!recorded_.names.empty()) PESSOA_CO_CHECK(check_restored_together(home.topic.info));
     PESSOA_AWAIT_CHECK(ensure_outputs(home.topic.info));
@@ -252,26 +251,10 @@ private:
                command_for("group seek", plan_.application(), "--topic", table, "--to start")));
   }
 
-  // In another topic, keys may belong to other tasks. Their former tasks would delete the new results.
-  [[nodiscard]] result<void> check_same_table(const stage& rows) const {
-    const auto& input = layout_.topics.at(rows.inputs.front().topic).info;
-    const auto before = recorded_.input_ids.find(input.name);
-    const bool is_same =
-        before != recorded_.input_ids.end() && (before->second == input.id || input.restore_source != 0);
-    if (!rows.row_output || is_same || recorded_.input_ids.empty()) return {};
-    return with_remedy(
-        ec::invalid_config,
-        "topic " + input.name
-            + " is not the one whose rows the application has stored, so its keys may be in other partitions",
-        "delete the output topic " + *rows.row_output + ", and " + start_over());
-  }
-
   routine<void> ensure_internal(const named_part& part, std::string name, bool compacted) {
     const auto partitions = layout_.task_counts[part.stage];
     PESSOA_AWAIT_TRY(auto found, ensure_topic(cluster_, internal_topic(name, partitions, compacted)));
     const auto& owner = plan_.stages[part.stage];
-    if (owner.has_rows && !found.created && (partitions > 1 || found.topic.info.partitions.size() > 1))
-      PESSOA_CO_CHECK(check_same_table(owner));
     if (owner.has_rows && std::ssize(found.topic.info.partitions) < partitions) {
       PESSOA_AWAIT_TRY(found.topic, grow_changelog(cluster_, owner, partitions, options_));
     }

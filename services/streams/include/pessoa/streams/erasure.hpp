@@ -139,7 +139,7 @@ template <class State, class V, class F>
 group_node::update make_update(F f) {
   static_assert(std::is_void_v<std::invoke_result_t<const F&, State&, const V&>>,
                 "an aggregate's function changes its first argument, and returns nothing");
-  return [f = std::move(f)](void* state, std::string_view row, group_entries&) {
+  return [f = std::move(f)](void* state, std::string_view row) {
     const auto& value = codec<V>::decode(row);
     f(*static_cast<State*>(state), value);
   };
@@ -152,8 +152,8 @@ group_node make_group(std::string name, State initial, group_node::update add, g
           [initial = std::move(initial)] { return make_box<State>(initial); },
           std::move(add),
           std::move(subtract),
-          [](void* state, group_entries&, group_result& out) {
-            out.value = make_box(std::optional<State>{std::in_place, as<State>(state)});
+          [](const void* state) {
+            return make_box(std::optional<State>{std::in_place, as<State>(state)});
           },
           [] { return make_box(std::optional<State>{}); }};
 }

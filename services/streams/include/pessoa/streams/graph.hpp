@@ -159,104 +159,57 @@ struct process_node {
 
 // -- tables whose rows change (docs/internals/protocols/tables.md) ---
 //
-//   with aggregates:  source -> row_node -> repartition_node, source -> group_node -> ...
-//   without:          source -> row_node -> sink_node
+//   source -> row_node -> repartition_node, source -> group_node -> ...
 //
-// topology::read_rows() and group_rows() build these chains. The functions of both nodes run on the worker's thread. An
+// topology::read_rows() and group_rows() build this chain. The functions of both nodes run on the worker's thread. An
 // exception stops the worker, unless a comment says otherwise.
 
-// Of a stored row, with its contribution and its entries in the index of lookups.
+// Of a stored row, with its contribution.
 inline constexpr size_t row_bytes_max = 1 << 20;
 
-// The outcome of the joins and the filter for one row.
+// The share of one row in the groups.
 struct contribution {
   struct item {
     std::string group;   // the key in the repartition; a row is bad if one has more than 4 KiB
-    std::string value;   // for the functions of the group_node; without aggregates, the result
+    std::string value;   // for the functions of the group_node
     size_t grouping = 0; // counts the calls of group_rows() on this table
     friend bool operator==(const item&, const item&) = default;
   };
 
-  // In any order. Without aggregates there is at most one, and its group is empty.
+  // In any order.
   std::vector<item> items;
-  // join_digest() of each key that was looked up, with or without a match, and also if the row is bad. They may repeat.
-  std::vector<uint64_t> lookups;
   // The reason. The items of a bad row are ignored.
   std::optional<std::string> bad;
-  // Set by a function that gives up because its items have passed row_bytes_max. Only with aggregates; the worker stops.
-  bool is_too_large = false;
 };
 
 struct stored_row {
   std::string_view key, columns;
-  int32_t partition = 0;
-  int64_t offset = 0; // of a record that had these columns
-  // The last call of row_node::read has made these columns, so its decoded form may be used instead.
-  bool was_just_read = false;
 };
-
-class join_changes;
 
 // Keeps each row of a table with its last contribution, and sends on the differences. It rereads its partition when the
 // tag `statement_tag` changes, so `contribute` never gets the columns of another statement.
-//
-// Without aggregates, its results are std::optional<std::string> under the row's key, and a sink must follow at once. Each
-// record gives one, with its headers; revised results have no headers. A task that finds an offset and no rows rereads
-// its partition, and writes only the results that differ from the latest in the sink's topic.
 struct row_node {
   std::string name;
   // Is called for every record, also without a key or value, and appends the columns that `contribute` needs. False: the
-  // key has no row now, or one that no joined table can make contribute. A std::exception makes a bad record, which
-  // retracts the row. A record without a key that passes is counted as null.
+  // key has no row now. A std::exception makes a bad record, which retracts the row. A record without a key that passes is
+  // counted as null.
   std::function<bool(const client::received&, std::string& columns)> read;
-  // Fills an empty contribution. It may be called at any time, and must depend only on the row and the joined tables.
+  // Fills an empty contribution. It may be called at any time, and must depend only on the row.
   std::function<void(const stored_row&, contribution&)> contribute;
-  std::shared_ptr<join_changes> joins = {}; // null: it looks nothing up
-  // For a query without GROUP BY: each task that opens sends an empty change to this group.
-  std::optional<std::string> only_group = {};
   int version = 1;
 };
 
-// The entries of one group beside its state, in the order of their keys' bytes. Each is stored by itself, with a value of
-// less than 1 MiB. Views are valid until the next call. A group must have erased all its entries when its last item goes.
-class group_entries {
-public:
-  struct entry {
-    std::string_view key, value;
-  };
-  virtual std::optional<std::string_view> get(std::string_view key) = 0;
-  virtual void put(std::string_view key, std::string_view value) = 0;
-  virtual void erase(std::string_view key) = 0; // if it exists
-  // The first entry whose key begins with `prefix` and is not less than `from`, which is a whole key or empty. A seek
-  // passes over erased entries one by one, so begin it at the extreme that has gone. The entry after K is the first from
-  // K + '\0'.
-  virtual std::optional<entry> first(std::string_view prefix, std::string_view from) = 0;
-
-protected:
-  ~group_entries() = default;
-};
-
-struct group_result {
-  std::string key; // of the record; it is the group's key unless the function replaces it
-  box value;       // null: the group has no result, as when it fails HAVING
-  // Why the result cannot be computed, with the group's name. It is counted and logged, and there is no result.
-  std::optional<std::string> withdrawn;
-};
-
 // Applies one row's change to a group: all retractions, then all additions, then `result`. It counts the items itself,
-// and deletes a group that has none after a whole change. It remembers the record key of the latest result, and writes a
-// tombstone with that key when the group is deleted, has no result any more, or has one with another key.
+// and deletes a group that has none after a whole change. Such a group gets a tombstone.
 struct group_node {
-  using update = std::function<void(void* state, std::string_view item, group_entries&)>;
+  using update = std::function<void(void* state, std::string_view item)>;
   std::string name;
   state_type type; // `copy` is not used
   std::function<box()> initial;
-  // `subtract` gets only items that were added. Neither can refuse an item: faults such as an overflow belong in `result`.
+  // `subtract` gets only items that were added. Neither can refuse an item.
   update add, subtract;
-  // Is not called for a group that is deleted. It may change the state, for instance to remember an extreme that it seeks.
-  std::function<void(void* state, group_entries&, group_result&)> result;
-  box (*tombstone)() = nullptr;   // of the type of the results: an empty std::optional
-  bool keeps_empty_group = false; // for row_node::only_group
+  box (*result)(const void* state) = nullptr;
+  box (*tombstone)() = nullptr; // of the type of the results: an empty std::optional
 };
 
 enum class output : uint8_t { main, updates, late, late_right };

@@ -479,9 +479,7 @@ public:
   }
   [[nodiscard]] aggregated_table<K, int64_t> count(std::string name) const {
     auto by = [](int64_t step) {
-      return [step](void* count, std::string_view, detail::group_entries&) {
-        *static_cast<int64_t*>(count) += step;
-      };
+      return [step](void* count, std::string_view) { *static_cast<int64_t*>(count) += step; };
     };
     return aggregated_table<K, int64_t>{
         at_.then(detail::make_group(std::move(name), int64_t{0}, by(1), by(-1)))};
@@ -557,11 +555,10 @@ public:
   void tag(const std::string& name, std::string text) { graph_->tags[name] = std::move(text); }
 
   [[nodiscard]] const detail::graph& internals() const { return *graph_; }
-  // The untyped form of read_table(), for SQL. `gate`: as in read_options.
-  [[nodiscard]] detail::handle read_rows(std::string topic, detail::row_node rows,
-                                         std::function<bool(const client::received&)> gate = {});
 
 private:
+  [[nodiscard]] detail::handle read_rows(std::string topic, detail::row_node rows);
+
   std::shared_ptr<detail::graph> graph_;
 };
 
