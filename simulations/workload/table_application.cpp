@@ -9,7 +9,6 @@
 
 #include <algorithm>
 #include <functional>
-#include <iterator>
 #include <utility>
 
 namespace pessoa::sim {
@@ -20,13 +19,6 @@ constexpr uint64_t table_salt = 0x6f7264657273;
 constexpr world_time equality_wait_max = 140 * second, equality_span = 2 * second;
 // A tombstone of the orders stays for two to three seconds: until its segment is closed, and then for delete.retention.ms.
 constexpr world_time outage_min = 3 * second, outage_max = 7 * second;
-
-table_query draw_query(random_source& random) {
-  using enum table_query::shape;
-  constexpr table_query::shape kinds[] = {totals_by_shop, totals_by_shop, totals_by_region, totals_by_region,
-                                          rows_with_region};
-  return {kinds[random.below(std::size(kinds))]};
-}
 
 std::map<std::string, std::string> for_table_input(std::map<std::string, std::string> given) {
   given.insert_or_assign("delivery.timeout.ms", "3600000");
@@ -47,9 +39,7 @@ public:
         process_(world_, world_.add_machine("10.0.10.100"), "table input",
                  for_table_input(of.settings_("table input"))),
         input_(std::in_place, process_, random_, of.partitions_),
-        deployment_{draw_query(random_), input_->regions(), random_,
-                    [this](const client::received& record) { note_read(record); }} {
-    world_.say("the query over tables: " + to_string(deployment_.query));
+        deployment_{{}, random_, [this](const client::received& record) { note_read(record); }} {
     process_.connect([this] {
       input_->start();
       assign();
@@ -76,7 +66,6 @@ public:
   void stop() {
     input_->stop();
     workers_->calm();
-    deployment_.is_calm = true;
     outage_at_.reset();
     deadline_ = world_.now() + equality_wait_max;
   }
@@ -123,19 +112,22 @@ private:
     outage_at_.reset();
     const auto span = between(random_, outage_min, outage_max);
     const bool changes_statement = chance(random_, 30);
+    const bool changes_release = !changes_statement && chance(random_, 40);
     deployment_.outage_until = world_.now() + span;
-    deployment_.outage_kills = changes_statement || chance(random_, 50);
+    deployment_.outage_kills = changes_statement || changes_release || chance(random_, 50);
     deployment_.query.statement += changes_statement ? 1 : 0;
+    deployment_.query.release += changes_release ? 1 : 0;
     world_.say_fault(joined("all table workers are ", deployment_.outage_kills ? "killed" : "told to stop",
                             ", and stay away for ", span / millisecond, " ms",
-                            changes_statement ? "; the statement changes" : ""));
+                            changes_statement ? "; the statement changes" : "",
+                            changes_release ? "; the function of group_by changes" : ""));
   }
 
   // -- the end ---
 
   [[nodiscard]] std::optional<std::string> difference() const {
     if (!input_->is_complete()) return "a change of the orders is not acknowledged";
-    return output_.difference(expected_order_results(deployment_.query, input_->orders(), input_->regions()));
+    return output_.difference(expected_order_results(deployment_.query, input_->orders()));
   }
 
   // The results may be equal for a moment while changes are still on their way, so they must stay equal for a while.

@@ -8,8 +8,8 @@ namespace pessoa::sim {
 namespace {
 
 constexpr world_time order_interval = 60 * millisecond;
-// So few that shops and regions often lose their last row.
-constexpr int64_t active_orders = 8, changing_shops = 12, changing_regions = 6;
+// So few that shops often lose their last row.
+constexpr int64_t active_orders = 8, changing_shops = 12;
 // The first steady shop has one row. The rows of the last are only repeated.
 constexpr int64_t shop_of_steady_row[steady_rows] = {0, 1, 1, 1, 2, 2};
 constexpr int64_t updated_steady_rows = 4;
@@ -18,8 +18,6 @@ constexpr int64_t updated_steady_rows = 4;
 
 table_input::table_input(client_process& in, random_source& random, int32_t partitions)
     : process_(in), random_(random), partitions_(partitions) {
-  for (int64_t shop = 0; shop < steady_shops + changing_shops; ++shop)
-    regions_[shop] = shop < steady_shops ? shop : steady_shops + shop % changing_regions;
   for (int64_t id = 0; id < steady_rows; ++id)
     put({id, shop_of_steady_row[id], ++last_amount_});
   while (next_id_ < steady_rows + active_orders)
@@ -43,7 +41,6 @@ void table_input::go_on() {
     change_an_order();
     change_an_order();
     if (chance(random_, 20)) replace_active_order();
-    if (chance(random_, 6)) change_a_region();
   }
   send_changes();
   process_.after(order_interval, [this] { go_on(); });
@@ -82,14 +79,6 @@ void table_input::replace_active_order() {
   auto& id = active_[random_.below(active_.size())];
   if (orders_.contains(id)) resting_.push_back(id);
   id = next_id_++;
-}
-
-void table_input::change_a_region() {
-  const auto shop = draw_shop();
-  if (chance(random_, 25))
-    regions_.erase(shop);
-  else
-    regions_[shop] = steady_shops + between(random_, 0, changing_regions - 1);
 }
 
 int64_t table_input::draw_shop() { return steady_shops + between(random_, 0, changing_shops - 1); }

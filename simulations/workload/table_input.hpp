@@ -1,7 +1,7 @@
-// Changes the two tables of table_model.hpp, and remembers their present rows.
+// Changes the table of table_model.hpp, and remembers its present rows.
 //
 // Orders are inserted, updated, repeated, moved to other shops, made unreadable and deleted. Most come to rest after a while, and
-// some of those are deleted for good, so that no later record hides a wrong result. The joined table is in memory.
+// some of those are deleted for good, so that no later record hides a wrong result.
 #pragma once
 
 #include "client/rpc/producer_engine.hpp"
@@ -30,7 +30,6 @@ public:
   [[nodiscard]] bool is_complete() const { return stopped_ && unstored_.empty(); }
   // Without the unreadable ones.
   [[nodiscard]] const order_table& orders() const { return orders_; }
-  [[nodiscard]] const region_table& regions() const { return regions_; }
   [[nodiscard]] uint64_t acknowledged() const { return acknowledged_; }
 
 private:
@@ -43,7 +42,6 @@ private:
   void change_an_order();
   void change_active_order(int64_t id);
   void replace_active_order();
-  void change_a_region();
   int64_t draw_shop();
   void put(const order_row& row);
   void remove(int64_t id, std::optional<std::string> value = std::nullopt);
@@ -54,7 +52,6 @@ private:
   int32_t partitions_;
   std::shared_ptr<client::producer_engine> producer_;
   order_table orders_;
-  region_table regions_;
   // At most one for each row. It is repeated until it is acknowledged, so the topic ends with the rows of `orders_`.
   std::map<int64_t, change> unstored_;
   std::vector<int64_t> active_, resting_;

@@ -14,15 +14,15 @@ class hosted_table_worker final : public hosted_worker {
 public:
   hosted_table_worker(const table_deployment& of, client_process& in, sim_disk& disk,
                       std::function<void(const std::string&)> log)
-      : of_(of), world_(in.of()), query_(of.query), log_(std::move(log)) {
+      : of_(of), world_(in.of()), query_(of.query) {
     if (world_.now() < of_.outage_until) return;
     streams::worker_options options{
-        streams::plan::make(table_graph(query_, regions_, of_.on_read)).value(), {}, in.config()};
+        streams::plan::make(table_graph(query_, of_.on_read)).value(), {}, in.config()};
     options.given.state_dir = worker_hosts::state_dir;
     options.given.commit_interval = std::chrono::milliseconds{between(of_.random, 100, 800)};
     options.given.memory_bytes = chance(of_.random, 50) ? 16 << 10 : 4 << 20;
     options.given.on_bad_record = streams::bad_record_policy::skip;
-    options.given.log = log_;
+    options.given.log = std::move(log);
     // Commits and kills then interrupt rereads and sweeps. Between distant sites it would not keep up.
     if (world_.net().sites().round_trip == 0 && chance(of_.random, 60))
       options.steps_per_turn = static_cast<size_t>(between(of_.random, 2, 8));
@@ -32,10 +32,8 @@ public:
   // To the host, a worker that ends without an error is one to kill and start again.
   std::optional<client::result<void>> step() override {
     const bool has_outage = world_.now() < of_.outage_until;
-    if (!worker_ || query_.statement != of_.query.statement || (has_outage && of_.outage_kills))
-      return client::result<void>{};
+    if (!worker_ || query_ != of_.query || (has_outage && of_.outage_kills)) return client::result<void>{};
     if (has_outage) worker_->stop();
-    if (query_.kind != table_query::shape::totals_by_shop && world_.now() >= follows_at_) follow_regions();
     const auto ended = worker_->step();
     return ended && !*ended && is_expected(ended->error()) ? client::result<void>{} : ended;
   }
@@ -51,41 +49,9 @@ private:
            || (query_.statement > 0 && why.message.find("another statement") != std::string::npos);
   }
 
-  // Begins or ends a round.
-  void follow_regions() {
-    follows_at_ = world_.now() + between(of_.random, 20, chance(of_.random, 10) ? 1500 : 150) * millisecond;
-    auto& changes = *regions_.changes;
-    if (round_) {
-      take_changes(*round_);
-      round_.reset();
-      return changes.end_round();
-    }
-    if (!regions_.rows.empty() && !of_.is_calm && chance(of_.random, 1)) {
-      log_("the joined table is loaded again");
-      changes.begin_reload();
-      regions_.rows.clear();
-    }
-    changes.begin_round();
-    round_ = of_.regions;
-  }
-
-  // Tasks hear nothing of a first load or a reload, so only their sweep finds those changes.
-  void take_changes(const region_table& newer) {
-    const auto older = std::exchange(regions_.rows, newer);
-    if (older.empty()) return;
-    for (const auto& [one, other] : {std::pair{&older, &newer}, std::pair{&newer, &older}})
-      for (const auto& [shop, region] : *one)
-        if (!other->contains(shop) || other->at(shop) != region)
-          regions_.changes->key_changed(shop_digest(shop));
-  }
-
   const table_deployment& of_;
   world& world_;
   table_query query_;
-  std::function<void(const std::string&)> log_;
-  region_copy regions_;
-  std::optional<region_table> round_; // the table when the round under way began
-  world_time follows_at_ = 0;
   std::unique_ptr<streams::worker> worker_; // null: it was launched during an outage
 };
 

@@ -1,6 +1,4 @@
-// A real worker of the query in table_model.hpp, with its own copy of the joined table.
-//
-// It follows that table in rounds and sometimes loads it again, as the thread of SQL's joined tables does.
+// A real worker of the query in table_model.hpp.
 #pragma once
 
 #include "simulations/workload/table_model.hpp"
@@ -14,13 +12,11 @@ namespace pessoa::sim {
 
 // The part of the application that all its workers see. It outlives them.
 struct table_deployment {
-  table_query query; // a worker of another statement is killed
-  const region_table& regions;
+  table_query query; // a worker of another statement or release is killed
   random_source& random;
   std::function<void(const client::received&)> on_read;
   world_time outage_until = 0; // no worker runs before then
   bool outage_kills = false;   // otherwise the workers stop in order
-  bool is_calm = false;        // no reload begins, because its sweep would hide a wrong result
 };
 
 std::unique_ptr<hosted_worker> launch_table_worker(const table_deployment& of, client_process& in,
