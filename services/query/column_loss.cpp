@@ -36,8 +36,7 @@ std::string advise_on_loss(const sql::plan& of, const sql::source_plan& source, 
 } // namespace
 
 client::result<void> report_column_losses(const sql::plan& of, const sql::read_columns& columns,
-                                          const std::string& application,
-                                          const std::string& target,
+                                          const std::string& application, const std::string& target,
                                           const std::function<void(const std::string&)>& warn) {
   for (const auto& topic : columns.uncertain_topics)
     warn("topic " + topic

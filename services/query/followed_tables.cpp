@@ -45,8 +45,8 @@ client::result<std::unique_ptr<followed_tables>> followed_tables::start(const cl
 followed_tables::followed_tables(client::cluster cluster, planned_query query, client::consumer source,
                                  options given)
     : cluster_(std::move(cluster)), query_(std::move(query)), source_(std::move(source)),
-      skips_bad_records_(given.skips_bad_records), keeps_unmatched_(given.keeps_unmatched), row_wait_(given.row_wait),
-      memory_(given.memory_bytes, "or raise --memory"),
+      skips_bad_records_(given.skips_bad_records), keeps_unmatched_(given.keeps_unmatched),
+      row_wait_(given.row_wait), memory_(given.memory_bytes, "or raise --memory"),
       decoding_(query_.decoding, [this](const std::string& text) { note_warning(text); }) {}
 
 client::result<topic_reader> followed_tables::open_reader(size_t source) {
@@ -107,11 +107,11 @@ std::vector<std::string> followed_tables::take_warnings() {
     warnings_.push_back(
         joined("records without a matching row: ", program::format_count(unmatched_), " so far, the last in ",
                sql::describe(query_.topics.front().name, last_unmatched_), ", which found none in ",
-               query_.topics[unmatched_source_].name,
-               "; a later row does not change their results",
+               query_.topics[unmatched_source_].name, "; a later row does not change their results",
                row_wait_.count() > 0 ? "" : ", but --grace lets them wait for it",
                keeps_unmatched_ && !query_.plan->sources[unmatched_source_].is_left_join
-                   ? "; they are kept as dead letters" : ""));
+                   ? "; they are kept as dead letters"
+                   : ""));
   }
   return std::exchange(warnings_, {});
 }
@@ -143,8 +143,7 @@ void followed_tables::follow(const std::stop_token& stop) {
       warnings_.push_back("the joined tables cannot be read, so the query waits: "
                           + client::to_string(ended.error()));
     is_retrying_ = !ended;
-    wake_.wait_until(held, stop, next_round,
-                     [this] { return !is_retrying_ && !wanted_.empty(); });
+    wake_.wait_until(held, stop, next_round, [this] { return !is_retrying_ && !wanted_.empty(); });
   }
 }
 

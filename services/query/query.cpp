@@ -262,7 +262,7 @@ client::result<planned_query> plan_query(const client::cluster& cluster, sql::st
                             .wording = setup.wording,
                             .rows_max = setup.rows_max,
                             .is_view = setup.is_view,
-.copies_stored_keys = setup.copies_stored_keys};
+                            .copies_stored_keys = setup.copies_stored_keys};
   std::map<std::string, client::topic_info> topics;
   for (const auto& name : sql::topics_of(parsed)) {
     PESSOA_TRY(auto topic, find_source_topic(cluster, name));

@@ -34,7 +34,7 @@ sql::value respell_time(sql::value stored, const types::time_zone& zone) {
 
 // Returns the topic.
 client::result<client::topic_info> read_state(const client::cluster& cluster, const std::string& name,
-                                              const line_sink& say, const source_reader::record_visitor& visit) {
+                                              const line_sink& say, const record_visitor& visit) {
   PESSOA_TRY(auto topic, cluster.topic(name));
   PESSOA_TRY(auto reader, topic_reader::open(cluster, topic, state_fetch_bytes, say));
   PESSOA_CHECK(reader.note_ends());
@@ -47,8 +47,9 @@ class regrouping {
 public:
   regrouping(const client::cluster& cluster, const sql::plan& plan, const sql_topology& topology,
              const earlier_state& earlier, const line_sink& say)
-      : cluster_(cluster), plan_(plan), grouping_(*plan.grouping), window_(plan.window()), topology_(topology),
-        earlier_(earlier), say_(say), changelog_(streams::changelog_topic(earlier.application, totals_name)),
+      : cluster_(cluster), plan_(plan), grouping_(*plan.grouping), window_(plan.window()),
+        topology_(topology), earlier_(earlier), say_(say),
+        changelog_(streams::changelog_topic(earlier.application, totals_name)),
         repartition_(joined(earlier.application, '.', groups_name, ".repartition")) {
     for (const auto& each : grouping_.keys)
       composite_keys_.push_back(
@@ -60,7 +61,8 @@ public:
     if (new_keys_.empty()) return {};
     if (has_workers_)
       return sql::query_failure{ec::invalid_config,
-                                "running workers of " + earlier_.application + " keep groups apart that are now one",
+                                "running workers of " + earlier_.application
+                                    + " keep groups apart that are now one",
                                 "stop them first; one that was killed counts until its session has expired"}
           .why;
     // It fences a worker that does the same, and what that has committed is then read.
@@ -69,7 +71,8 @@ public:
     PESSOA_TRY(auto writer, client::producer::create(cluster_, settings));
     PESSOA_CHECK(writer.begin_transaction());
     PESSOA_CHECK(find_changes());
-    PESSOA_CHECK(read_groups([this](const stored_group& group) { return new_keys_.contains(present_key(group.totals.keys)); }));
+    PESSOA_CHECK(read_groups(
+        [this](const stored_group& group) { return new_keys_.contains(present_key(group.totals.keys)); }));
     merge_groups();
     PESSOA_CHECK(move_pending());
     for (const auto& [topic, record] : records_)
@@ -95,7 +98,8 @@ private:
       if (!is_untyped(key)) continue;
       if (earlier_.rules == 1 && !key.members.empty()) {
         const auto* text = std::get_if<std::string>(&row[i]);
-        const bool is_null = text != nullptr && text->empty() && !key.label.empty() && key.members.front()->is_never_empty;
+        const bool is_null =
+            text != nullptr && text->empty() && !key.label.empty() && key.members.front()->is_never_empty;
         row[i] = is_null ? sql::value{} : respell_time(row[i], plan_.zone);
       }
       row[i] = composite_keys_[i].evaluate({&row[i]});
@@ -132,7 +136,7 @@ private:
   }
 
   // The records that are on their way to the groups.
-  client::result<void> read_pending(const source_reader::record_visitor& visit) {
+  client::result<void> read_pending(const record_visitor& visit) {
     PESSOA_CHECK(read_state(cluster_, repartition_, say_, [&](const client::received& record) {
       if (record.offset >= committed_[record.partition]) visit(record);
     }));
@@ -166,11 +170,13 @@ private:
   // Whether both belong into one entry. Requires: they have the same key now, and `next` does not begin earlier.
   [[nodiscard]] bool meet(const entry& merged, const entry& next) const {
     if (has_sessions()) return next.time <= session_end(merged) + window_->size_ms;
-    return window_ == nullptr || merged.key.starts_with(std::string_view{next.key}.substr(0, window_prefix_bytes));
+    return window_ == nullptr
+           || merged.key.starts_with(std::string_view{next.key}.substr(0, window_prefix_bytes));
   }
 
   [[nodiscard]] std::string entry_key(const entry& former, const std::string& group_key, int64_t last) const {
-    if (!has_sessions()) return former.key.substr(0, window_ != nullptr ? window_prefix_bytes : 1) + group_key;
+    if (!has_sessions())
+      return former.key.substr(0, window_ != nullptr ? window_prefix_bytes : 1) + group_key;
     std::string out;
     streams::begin_key(out, 's', group_key);
     streams::append_sortable(out, last);
@@ -181,7 +187,8 @@ private:
     std::map<std::string, std::vector<entry>> by_key;
     for (auto& [place, each] : entries_) {
       records_.emplace_back(changelog_, client::record{.key = each.key, .partition = each.partition});
-      const bool has_result = window_ == nullptr && each.group.is_visible, moves = has_changed(each.group.totals.keys);
+      const bool has_result = window_ == nullptr && each.group.is_visible,
+                 moves = has_changed(each.group.totals.keys);
       if (has_result && moves)
         for (auto& result : topology_.result_of(each.group, {}))
           records_.emplace_back(earlier_.target, client::record{.key = std::move(result.key)});
@@ -212,12 +219,14 @@ private:
   void store(const std::string& group_key, entry merged) {
     const auto partition = partition_of_key(as_bytes(group_key), partitions_).value();
     const auto add_entry = [&](std::string key, const streams::changelog_entry& value) {
-      records_.emplace_back(changelog_, client::record{.key = std::move(key), .value = value.encode(), .partition = partition});
+      records_.emplace_back(
+          changelog_, client::record{.key = std::move(key), .value = value.encode(), .partition = partition});
     };
     if (window_ == nullptr) {
       merged.group.is_visible = merged.group.totals.satisfies_having(grouping_);
       for (auto& result : topology_.result_of(merged.group, {}))
-        records_.emplace_back(earlier_.target, client::record{std::move(result.key), std::move(result.value)});
+        records_.emplace_back(earlier_.target,
+                              client::record{std::move(result.key), std::move(result.value)});
     }
     add_entry(merged.key, {merged.time, 0, merged.group.encode()});
     if (!has_sessions()) return;
@@ -279,31 +288,37 @@ client::result<void> check_join_keys(const client::cluster& cluster, const sql::
     outdated.erase(place);
     if (!record.value) return;
     auto columns =
-        sql_topology::side_row::decode(streams::changelog_entry::decode(*record.value).value.value_or("")).row.columns;
+        sql_topology::side_row::decode(streams::changelog_entry::decode(*record.value).value.value_or(""))
+            .row.columns;
     for (size_t slot = 0; slot < columns.size(); ++slot)
       if (earlier.rules == 1 && plan.sources[side].fields.at(slot).use.is_matched)
         columns[slot] = respell_time(columns[slot], plan.zone);
     sql::row in{};
     in.at(side) = columns.data();
-    const auto key = sql::join_key(side == 0 ? joined_source.probe_keys : joined_source.keys, in).value_or("");
-    if (key.substr(0, streams::key_bytes_max) != record.key->substr(key_at, record.key->size() - key_at - key_suffix_bytes))
+    const auto key =
+        sql::join_key(side == 0 ? joined_source.probe_keys : joined_source.keys, in).value_or("");
+    if (key.substr(0, streams::key_bytes_max)
+        != record.key->substr(key_at, record.key->size() - key_at - key_suffix_bytes))
       outdated.insert(place);
   };
   PESSOA_CHECK(read_state(cluster, streams::changelog_topic(earlier.application, matches_name), say, visit));
   if (outdated.empty()) return {};
   return sql::query_failure{
       ec::invalid_config,
-      joined(outdated.size(), " waiting records of the join have keys that an earlier release has matched by their "
-                              "spelling, so they would miss their partners"),
-      "let the earlier release finish them while the input rests, with --close-when-idle; or start over with: "
+      joined(outdated.size(),
+             " waiting records of the join have keys that an earlier release has matched by their "
+             "spelling, so they would miss their partners"),
+      "let the earlier release finish them while the input rests, with --close-when-idle; or start over "
+      "with: "
           + command_for("streams reset", earlier.application, "--yes")}
       .why;
 }
 
 } // namespace
 
-client::result<void> regroup(const client::cluster& cluster, const sql::plan& plan, const sql_topology& topology,
-                             const earlier_state& earlier, const line_sink& say) {
+client::result<void> regroup(const client::cluster& cluster, const sql::plan& plan,
+                             const sql_topology& topology, const earlier_state& earlier,
+                             const line_sink& say) {
   try {
     if (plan.stream_join) PESSOA_CHECK(check_join_keys(cluster, plan, earlier, say));
     if (!plan.grouping || std::ranges::none_of(plan.grouping->keys, is_untyped)) return {};
@@ -311,8 +326,9 @@ client::result<void> regroup(const client::cluster& cluster, const sql::plan& pl
   } catch (const streams::task_failure& failure) {
     return failure.why;
   } catch (const std::exception& e) {
-    return sql::query_failure{ec::invalid_record, joined("the state of ", earlier.application, " cannot be read: ", e.what()),
-                              "start over with: " + command_for("streams reset", earlier.application, "--yes")}
+    return sql::query_failure{
+        ec::invalid_record, joined("the state of ", earlier.application, " cannot be read: ", e.what()),
+        "start over with: " + command_for("streams reset", earlier.application, "--yes")}
         .why;
   }
 }

@@ -16,7 +16,8 @@ struct earlier_state {
 // Moves each group whose key has changed, and merges those that are now one, in one transaction. Then it has nothing to do.
 // Requires: the state has the definitions of the plan.
 // Errors also: invalid_config, if there is something to move while workers run, or in a join of streams.
-client::result<void> regroup(const client::cluster& cluster, const sql::plan& plan, const sql_topology& topology,
-                             const earlier_state& earlier, const std::function<void(const std::string&)>& say);
+client::result<void> regroup(const client::cluster& cluster, const sql::plan& plan,
+                             const sql_topology& topology, const earlier_state& earlier,
+                             const std::function<void(const std::string&)>& say);
 
 } // namespace pessoa::query

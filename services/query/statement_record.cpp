@@ -30,7 +30,9 @@ std::string record_of_statement(std::string_view text, const std::string& types_
                 present_rules, rules_label, 2);
 }
 
-std::string_view recorded_checksum(std::string_view recorded) { return recorded.substr(0, recorded.find(';')); }
+std::string_view recorded_checksum(std::string_view recorded) {
+  return recorded.substr(0, recorded.find(';'));
+}
 
 int recorded_rules(std::string_view recorded) {
   int number = 1;

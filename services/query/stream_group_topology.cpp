@@ -16,7 +16,9 @@ struct pessoa::streams::codec<pessoa::query::sql_topology::item> {
 template <>
 struct pessoa::streams::codec<pessoa::query::sql_topology::stored_group> {
   static std::string encode(const pessoa::query::sql_topology::stored_group& of) { return of.encode(); }
-  static auto decode(std::string_view bytes) { return pessoa::query::sql_topology::stored_group::decode(bytes); }
+  static auto decode(std::string_view bytes) {
+    return pessoa::query::sql_topology::stored_group::decode(bytes);
+  }
 };
 
 namespace pessoa::query {

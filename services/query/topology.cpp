@@ -42,8 +42,8 @@ void sql_topology::record_statement(std::string_view text) {
   app_.tag(streams::types_tag, types.encode());
 }
 
-void sql_topology::tag_descriptions(const std::vector<client::topic_info>& sources,
-                                      const std::string& target, const std::set<std::string>& read_columns) {
+void sql_topology::tag_descriptions(const std::vector<client::topic_info>& sources, const std::string& target,
+                                    const std::set<std::string>& read_columns) {
   for (const auto& each : sources)
     app_.tag(streams::source_tag + each.name, streams::description_version(each));
   app_.tag(streams::output_tag + target, types::encode_description(plan_.results));

@@ -40,7 +40,8 @@ routine<void> read_topic(client::cluster_access& cluster, std::string name,
 }
 
 // The rows of the output for which the query has neither a stored group or row, nor a record in its first input.
-routine<std::unordered_set<size_t>> find_foreign_keys(client::cluster_access& cluster, const stored_view& view,
+routine<std::unordered_set<size_t>> find_foreign_keys(client::cluster_access& cluster,
+                                                      const stored_view& view,
                                                       const streams::topology_record& earlier) {
   std::unordered_set<size_t> keys;
   const auto note_result = [&keys](const client::received& record) {
@@ -75,8 +76,8 @@ routine<void> take_output(connect::context& worker, const stored_view& view,
   PESSOA_AWAIT(const auto foreign, find_foreign_keys(worker.cluster, view, earlier));
   if (!foreign && foreign.error().code == ec::topic_denied)
     co_return client::with_remedy(ec::topic_denied, foreign.error().message,
-                                  "a view compares its output with its results, so let this user read topic " + name
-                                      + "; 'pessoa sql --rights' prints all its rights");
+                                  "a view compares its output with its results, so let this user read topic "
+                                      + name + "; 'pessoa sql --rights' prints all its rights");
   if (!foreign) co_return foreign.error();
   const client::record_test is_own = [&foreign](const client::received& record) {
     return !record.key || !foreign->contains(hash_of_key(*record.key));
@@ -86,9 +87,10 @@ routine<void> take_output(connect::context& worker, const stored_view& view,
   if (claimed) co_return result<void>{};
   auto why = claimed.error();
   if (why.reason == error_reason::foreign_records)
-    why.hint = "a view has its output for itself: join the statements that write it with UNION ALL, or insert into "
-               "another topic; then, to delete the rows that it does not compute, run: "
-               + hand_over_command(name, writer.owner);
+    why.hint =
+        "a view has its output for itself: join the statements that write it with UNION ALL, or insert into "
+        "another topic; then, to delete the rows that it does not compute, run: "
+        + hand_over_command(name, writer.owner);
   co_return why;
 }
 
@@ -96,7 +98,8 @@ routine<void> delete_state(client::cluster_access& cluster, const std::string& a
   for (const auto& topic : {streams::changelog_topic(application, query::rows_name),
                             streams::changelog_topic(application, query::totals_name),
                             joined(application, '.', query::groups_name, ".repartition")}) {
-    auto deleting = cluster.call<int64_t>([topic](client::engine& core) { return delete_topic(core, topic); });
+    auto deleting =
+        cluster.call<int64_t>([topic](client::engine& core) { return delete_topic(core, topic); });
     PESSOA_AWAIT(const auto gone, std::move(deleting));
     if (!gone && gone.error().code != ec::unknown_topic) co_return gone.error();
   }
@@ -110,25 +113,27 @@ bool can_adopt(const streams::topology_record& earlier) {
 }
 
 bool has_written(const streams::topology_record& earlier, const std::string& topic) {
-  return std::ranges::any_of(earlier.stages,
-                             [&topic](const auto& each) { return std::ranges::contains(each.outputs, topic); });
+  return std::ranges::any_of(
+      earlier.stages, [&topic](const auto& each) { return std::ranges::contains(each.outputs, topic); });
 }
 
 routine<void> adopt_query(connect::context& worker, const stored_view& view,
                           const streams::topology_record& earlier) {
   if (!can_adopt(earlier))
-    co_return connect::blocked(view.name + " has the state of a query over a stream, which a view would delete",
-                               "choose another --name, or start over with: "
-                                   + command_for("streams reset", view.name, "--yes"));
+    co_return connect::blocked(
+        view.name + " has the state of a query over a stream, which a view would delete",
+        "choose another --name, or start over with: " + command_for("streams reset", view.name, "--yes"));
   PESSOA_AWAIT_TRY(const auto group, streams::look_at_group(worker.cluster, view.name));
   if (!group.members.empty()
       && query::recorded_checksum(earlier.statement) == query::recorded_checksum(view.recorded_statement))
-    co_return client::error{ec::timed_out,
-                            "other workers run this query row by row; it becomes a view when you have stopped them"};
+    co_return client::error{
+        ec::timed_out,
+        "other workers run this query row by row; it becomes a view when you have stopped them"};
   if (!group.members.empty())
-    co_return connect::blocked("running workers of " + view.name + " have another statement or other flags",
-                               "give this one a --name of its own, or stop them first; one that was killed counts "
-                               "until its session has expired");
+    co_return connect::blocked(
+        "running workers of " + view.name + " have another statement or other flags",
+        "give this one a --name of its own, or stop them first; one that was killed counts "
+        "until its session has expired");
   if (has_written(earlier, view.output.name)) PESSOA_AWAIT_CHECK(take_output(worker, view, earlier));
   PESSOA_AWAIT_CHECK(delete_state(worker.cluster, view.name));
   worker.options.log("the query goes on as a view, and corrects the results that differ");

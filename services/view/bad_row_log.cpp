@@ -34,7 +34,7 @@ void bad_row_log::report(const std::map<sql::row_failure, int64_t>& failures, co
     const auto [at, is_new] = keys_.try_emplace(failure);
     if (!is_new) continue;
     auto text = joined(failure.subject, ": ", failure.reason);
-    at->second = bad_row_prefix + to_hex(digest(digest_kind::sha256, text).substr(0, digest_bytes));
+    at->second = bad_row_prefix + to_hex(digest_of(digest_kind::sha256, text).substr(0, digest_bytes));
     if (inherited_.erase(at->second) > 0) continue;
     ++(failure.is_record ? counts_.bad_records : counts_.withdrawn_results);
     batch.positions[at->second] = "reported";
@@ -42,7 +42,8 @@ void bad_row_log::report(const std::map<sql::row_failure, int64_t>& failures, co
   }
   for (const auto& key : std::exchange(inherited_, {}))
     batch.positions[key] = std::nullopt;
-  if (counts_ != before) streams::count_series{counts_key, counts_}.append_to(batch.positions[counts_key].emplace());
+  if (counts_ != before)
+    streams::count_series{counts_key, counts_}.append_to(batch.positions[counts_key].emplace());
 }
 
 } // namespace pessoa::view

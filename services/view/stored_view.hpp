@@ -13,7 +13,8 @@ struct stored_view {
   std::vector<std::string> inputs; // distinct, in the order of the statement
   client::new_topic output;        // as it is created if it is missing
   std::string statement;
-  std::string recorded_statement; // see query::record_of_statement(); it covers the flags that decide the results
+  std::string
+      recorded_statement; // see query::record_of_statement(); it covers the flags that decide the results
   connect::bad_record_policy on_bad_row = connect::bad_record_policy::stop;
   bool describes_results = true;
 };

@@ -42,7 +42,8 @@ result<void> check_keeps_rows(const client::topic_info& input) {
       is_compacted(input)
           ? command_for("topic alter", input.name, "-c cleanup.policy=compact")
           : joined(command_for("topic alter", input.name, "-c retention.ms=-1 -c retention.bytes=-1"),
-                   "; or, to take each record once as it comes, begin FROM with this topic, and use no nested form"));
+                   "; or, to take each record once as it comes, begin FROM with this topic, and use no "
+                   "nested form"));
 }
 
 // Replaced versions of its rows may still have a column that was renamed or dropped. An owner's rows have no others than those

@@ -16,7 +16,8 @@ namespace {
 using client::result;
 using client::routine;
 
-constexpr duration preparation_pause = std::chrono::milliseconds{500}, retry_time_max = std::chrono::seconds{10};
+constexpr duration preparation_pause = std::chrono::milliseconds{500},
+                   retry_time_max = std::chrono::seconds{10};
 
 // Reading on cures a bad row, and an input may come back. These need another statement, or other rights.
 bool ends_worker(const client::error& why) {
@@ -39,8 +40,10 @@ public:
       PESSOA_AWAIT(const auto home, record_topology());
       if (home) reporter_.start(*home);
       if (home) co_return result<void>{};
-      if (client::is_permanent(home.error()) && home.error().code != ec::unknown_topic_id) co_return home.error();
-      if (std::exchange(told, home.error().message) != home.error().message) worker_.options.log("waiting: " + told);
+      if (client::is_permanent(home.error()) && home.error().code != ec::unknown_topic_id)
+        co_return home.error();
+      if (std::exchange(told, home.error().message) != home.error().message)
+        worker_.options.log("waiting: " + told);
       PESSOA_AWAIT_CHECK(cluster_.sleep(preparation_pause));
     }
   }
@@ -79,8 +82,10 @@ private:
 
   routine<client::known_topic> record_topology() {
     streams::topology_record recorded;
-    PESSOA_AWAIT_TRY(auto home, streams::open_topology(cluster_, view_.name, view_.output.replicas, recorded));
-    if (!recorded.stages.empty() && !recorded.is_view()) PESSOA_AWAIT_CHECK(adopt_query(worker_, view_, recorded));
+    PESSOA_AWAIT_TRY(auto home,
+                     streams::open_topology(cluster_, view_.name, view_.output.replicas, recorded));
+    if (!recorded.stages.empty() && !recorded.is_view())
+      PESSOA_AWAIT_CHECK(adopt_query(worker_, view_, recorded));
     streams::topology_record wanted{.statement = view_.recorded_statement};
     wanted.names[streams::view_name] = {streams::view_definition, 1, {}};
     wanted.stages.push_back({view_.inputs, {view_.output.name}});
@@ -93,12 +98,14 @@ private:
     PESSOA_AWAIT_TRY(const auto group, streams::look_at_group(cluster_, view_.name));
     std::set<std::string> topics;
     for (const auto& each : group.offsets)
-      if (const auto& topic = each.at.topic; !std::ranges::contains(view_.inputs, topic) && topic != view_.output.name
+      if (const auto& topic = each.at.topic; !std::ranges::contains(view_.inputs, topic)
+                                             && topic != view_.output.name
                                              && topic != worker_.state_topic.info.name)
         topics.insert(topic);
     for (const auto& topic : topics) {
-      auto deleting = cluster_.call<bool>(
-          [name = view_.name, topic](client::engine& core) { return delete_group_offsets(core, name, topic); });
+      auto deleting = cluster_.call<bool>([name = view_.name, topic](client::engine& core) {
+        return delete_group_offsets(core, name, topic);
+      });
       PESSOA_AWAIT_CHECK(std::move(deleting));
     }
     co_return result<void>{};
@@ -117,7 +124,8 @@ private:
 
 } // namespace
 
-std::unique_ptr<connect::worker_reports> make_view_reports(const stored_view& view, connect::context& worker) {
+std::unique_ptr<connect::worker_reports> make_view_reports(const stored_view& view,
+                                                           connect::context& worker) {
   return std::make_unique<view_reports>(view, worker);
 }
 

@@ -31,7 +31,8 @@ client::error as_task_error(const client::error& why) {
 // open -> claim the output -> step -> read the output -> write the difference -> step, write the changes, step, ...
 class view_source final : public connect::source,
                           public connect::describing_source,
-                          public connect::obstructed_source, public connect::reading_source {
+                          public connect::obstructed_source,
+                          public connect::reading_source {
 public:
   view_source(stored_view view, std::shared_ptr<view_driver> driver)
       : view_(std::move(view)), driver_(std::move(driver)) {}
@@ -114,7 +115,8 @@ private:
   [[nodiscard]] std::optional<client::error> find_stall() const {
     const auto& awaited = driver_->cluster().lasting_trouble();
     if (awaited.empty()) return std::nullopt;
-    return client::with_remedy(ec::timed_out, "the input cannot be read: " + awaited, "pessoa cluster health");
+    return client::with_remedy(ec::timed_out, "the input cannot be read: " + awaited,
+                               "pessoa cluster health");
   }
 
   result<void> take_step(connect::source_batch& batch) {

@@ -44,7 +44,7 @@ std::shared_ptr<const connect::definition> define_totals(world& of, client_proce
   if (chance(of.random().knobs, 50)) setup.memory_bytes = 4 << 10;
   setup.open_disk = std::bind_front(view::make_spill_files, std::ref(disk.env()), worker_hosts::state_dir);
   const view::stored_view stored{"sql-totals",
-{"accounts", "commits"},
+                                 {"accounts", "commits"},
                                  {totals_topic,
                                   2,
                                   std::nullopt,
@@ -53,7 +53,7 @@ std::shared_ptr<const connect::definition> define_totals(world& of, client_proce
                                    {"min.cleanable.dirty.ratio", "0.01"},
                                    {"message.timestamp.after.max.ms", std::to_string(INT64_MAX)}}},
                                  totals_statement,
-query::record_of_statement(totals_statement, {})};
+                                 query::record_of_statement(totals_statement, {})};
   auto out = std::make_shared<connect::definition>(define_view(
       stored, std::make_shared<view::view_driver>(in.core(), in.config(), std::move(setup), nullptr)));
   // A standby that lags is in the middle of an old step when it takes over.

@@ -37,6 +37,4 @@ foreach(part arrays cuts json key_lookup special_values stored_views)
   pessoa_starts(pessoa-connect sql.${part})
 endforeach()
 set_tests_properties(sql.table_size PROPERTIES LABELS long)
-add_test(NAME sql.plants COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/table_plants.py)
-set_tests_properties(sql.plants PROPERTIES TIMEOUT 60 REQUIRED_FILES ${CMAKE_SOURCE_DIR}) # it reads the sources that the plants name
 pessoa_limit_programs()

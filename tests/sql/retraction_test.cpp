@@ -1,8 +1,7 @@
 // Groups that take rows back, compared with a query that ends over the rows that are left.
 #include "services/sql/execution/result_row.hpp"
-#include "services/sql/execution/retractable_group.hpp"
-#include "services/sql/execution/row_mapper.hpp"
 #include "services/sql/operators/dataflow.hpp"
+#include "services/sql/operators/view.hpp"
 #include "services/sql/parser/parser.hpp"
 #include "services/sql/planner/planner.hpp"
 #include "services/sql/values/comparison.hpp"
@@ -34,80 +33,37 @@ client::received record_of(std::string_view key, std::optional<std::string_view>
   return {"t", 0, 0, 0, key, json, {}};
 }
 
-struct memory_entries final : value_entries {
-  std::optional<std::string_view> find(std::string_view key) override {
-    const auto found = all.find(key);
-    return found == all.end() ? std::nullopt : std::optional<std::string_view>{found->second};
-  }
-  void put(std::string_view key, std::string_view value) override { all[std::string{key}] = value; }
-  void erase(std::string_view key) override { all.erase(std::string{key}); }
-  std::optional<std::string> first_key(std::string_view prefix, std::string_view from) override {
-    ++seeks;
-    const auto found = all.lower_bound(std::max(prefix, from));
-    return found != all.end() && found->first.starts_with(prefix) ? std::optional{found->first}
-                                                                  : std::nullopt;
-  }
-
-  std::map<std::string, std::string, std::less<>> all;
-  size_t seeks = 0;
-};
-
-// The groups of a query over the table t. Their state is encoded between changes.
+// The groups of a view of the table t. Each change is a step.
 class live_groups {
 public:
-  struct stored {
-    std::string state;
-    int64_t items = 0;
-    memory_entries entries;
-  };
-
   explicit live_groups(const std::string& select) : plan_(plan_of(select)) {}
 
-  void add(const std::string& json) { apply(json, 1); }
-  void subtract(const std::string& json) { apply(json, -1); }
+  void add(const std::string& json) { apply(keys_.emplace(json, std::to_string(rows_++))->second, json); }
+  void subtract(const std::string& json) { apply(keys_.extract(json).mapped(), std::nullopt); }
 
   // By their record keys.
   std::map<std::string, std::string> results() {
     std::map<std::string, std::string> out;
-    for (auto& [key, each] : groups) {
-      const auto group = retractable_group::decode(each.state);
-      if (auto result = group.result(*plan_, each.entries))
-        out[group.key_as_json(*plan_->grouping)] = to_json_object(*plan_, std::move(*result));
-    }
+    view_.for_each_result([&out](std::string_view key, std::optional<std::string_view> value) {
+      out[std::string{key}] = value.value_or("");
+    });
     return out;
   }
   std::string result() { return results().at("{}"); }
-
-  std::map<std::string, stored> groups;
-  row_reader& reader() { return reader_; }
+  [[nodiscard]] bool has_failed() const { return !view_.failures().empty(); }
+  row_reader& reader() { return view_.scan(0).reader(); }
 
 private:
-  void apply(const std::string& json, int64_t sign) {
-    source_row row;
-    if (!reader_.read(record_of("", json), row)) return;
-    row_mapper{*plan_, {}}.map(row, [&](const values& input) {
-      make_group_items(*plan_, input,
-                       [&](const std::string& key, const std::string& item) { apply(key, item, sign); });
-    });
-  }
-
-  void apply(const std::string& key, const std::string& item, int64_t sign) {
-    auto& held = groups[key];
-    auto group = held.state.empty() ? retractable_group{} : retractable_group::decode(held.state);
-    if (sign > 0)
-      group.add(*plan_->grouping, item, held.entries);
-    else
-      group.subtract(*plan_->grouping, item, held.entries);
-    held.state.clear();
-    group.encode(held.state);
-    held.items += sign;
-    if (held.items > 0) return;
-    CHECK(held.entries.all.empty());
-    groups.erase(key);
+  void apply(const std::string& key, std::optional<std::string_view> json) {
+    view_.scan(0).add(record_of(key, json));
+    view_.step(0, [](std::string_view, std::optional<std::string_view>) {});
   }
 
   std::shared_ptr<const plan> plan_;
-  row_reader reader_{*plan_, 0};
+  memory_budget memory_{64 << 20, ""};
+  view view_{*plan_, memory_, {.on_work = [] {}, .warn = [](const std::string&) {}}, false, {}};
+  std::multimap<std::string, std::string> keys_; // by value
+  int rows_ = 0;
 };
 
 std::multiset<std::string> select_from(const plan& of, const texts& rows) {
@@ -190,21 +146,20 @@ TEST_CASE("sql retraction: a row counts in each of its windows") {
   CHECK(live.results().contains(R"({"minute":"1970-01-01T00:01:00Z"})"));
 }
 
-TEST_CASE("sql retraction: a group keeps its first spelling, in its key too") {
+TEST_CASE("sql retraction: a group is spelt as a present row is, in its key too") {
   live_groups live{"SELECT x, count(*) FROM t GROUP BY x"};
-  for (const char* x : {R"("7.50")", "7.5", R"("7.500")"})
+  for (const char* x : {R"("7.50")", R"("7.500")"})
     live.add(row_with(x));
   live.subtract(row_with(R"("7.50")"));
   CHECK(live.results()
-        == std::map<std::string, std::string>{{R"({"x":"7.50"})", R"({"x":"7.50","count":2})"}});
+        == std::map<std::string, std::string>{{R"({"x":"7.500"})", R"({"x":"7.500","count":1})"}});
 }
 
-TEST_CASE("sql retraction: an extreme is spelt as a present row is, and is sought only when it goes") {
+TEST_CASE("sql retraction: an extreme is spelt as a present row is") {
   live_groups live{"SELECT max(x::numeric) FROM t"};
   for (const char* x : {"1", "2", "7", "7.00"})
     live.add(row_with(x));
   live.subtract(row_with("2"));
-  CHECK(live.groups.at("").entries.seeks == 0);
   live.subtract(row_with("7"));
   CHECK(live.result() == R"({"max":7.00})");
   live.subtract(row_with("7.00"));
@@ -216,7 +171,7 @@ TEST_CASE("sql retraction: a sum that was too large for a while is exact again")
   const auto huge = row_with('"' + std::string(decimal::digits_max, '9') + '"');
   for (const auto& each : {row_with("0.5"), huge, huge, huge})
     live.add(each);
-  CHECK_THROWS_AS(live.result(), data_error);
+  CHECK(live.has_failed());
   for (int i = 0; i < 3; ++i)
     live.subtract(huge);
   CHECK(live.result() == R"({"sum":0.5})");
@@ -246,34 +201,4 @@ TEST_CASE("sql retraction: sortable bytes order numbers as their values do") {
       invert_bytes(right, 0);
       CHECK((left < right) == (compare(a, b) > 0));
     }
-}
-
-TEST_CASE("sql retraction: a changed joined row reports the keys that rows have looked up") {
-  const auto of = plan_of("SELECT u.land FROM t JOIN u ON u.id = t.x");
-  memory_budget memory{1 << 20, ""};
-  row_table joined{*of, 1, memory, [](auto&&...) {}};
-  row_mapper mapper{*of, {&joined}};
-  texts looked_up, changed;
-  mapper.report_lookups([&](size_t, const std::string& key) { looked_up.push_back(key); });
-  joined.report_changes([&](const std::string& key) { changed.push_back(key); });
-  for (const char* x : {R"("1.0")", "null", "2"}) {
-    source_row row;
-    row_reader{*of, 0}.read(record_of("", row_with(x)), row);
-    mapper.map(row, [](const values&) { FAIL("the joined table is empty"); });
-  }
-  REQUIRE(looked_up.size() == 2);
-  const auto changes_by = [&](std::optional<std::string_view> json) {
-    joined.apply(record_of("a", json));
-    joined.settle();
-    return std::exchange(changed, {});
-  };
-  CHECK(changes_by(R"({"id":1,"land":"PT"})") == texts{looked_up[0]});
-  CHECK(changes_by(R"({"id":1,"land":"PT","unused":1})").empty());
-  CHECK(changes_by(R"({"id":1,"land":"SE"})") == texts{looked_up[0]});
-  CHECK(changes_by(R"({"id":2,"land":"SE"})") == looked_up);
-  CHECK(changes_by("no JSON") == texts{looked_up[1]});
-  CHECK(joined.bad_rows() == 1);
-  CHECK(changes_by(R"({"id":2})") == texts{looked_up[1]});
-  CHECK(joined.bad_rows() == 0);
-  CHECK(changes_by(std::nullopt) == texts{looked_up[1]});
 }

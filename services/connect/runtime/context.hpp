@@ -36,7 +36,7 @@ struct record_counts {
 
 struct metrics {
   record_counts records;
-  uint64_t failures = 0, commits = 0; // the latter of sources
+  uint64_t failures = 0, commits = 0;      // the latter of sources
   std::map<std::string, int64_t> counters; // that a sink reports
   // -- now ---
   uint64_t tasks = 0, blocked_tasks = 0, retrying_tasks = 0;

@@ -669,7 +669,8 @@ void source_runner::confirm(const session& at, position_changes stored) {
 // The coordinator takes the offset only from the member that has the partition.
 client::transaction_offsets source_runner::ownership(int64_t offset) const {
   const auto& topic = context_.state_topic;
-  return {context_.of().group(), context_.group.member_id(), {{{topic.info.name, number_}, topic.id, offset}}};
+  return {
+      context_.of().group(), context_.group.member_id(), {{{topic.info.name, number_}, topic.id, offset}}};
 }
 
 } // namespace pessoa::connect

@@ -439,7 +439,8 @@ void worker::report() {
     return;
   }
   const auto& progress = tasks_.empty() ? setup_ : tasks_.begin()->second->progress();
-  if (const auto verdict = reports_->poll(progress, !tasks_.empty()); !verdict && !stop_by_) fail(verdict.error());
+  if (const auto verdict = reports_->poll(progress, !tasks_.empty()); !verdict && !stop_by_)
+    fail(verdict.error());
 }
 
 routine<void> worker::keep_publishing() {

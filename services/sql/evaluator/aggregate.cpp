@@ -65,8 +65,7 @@ aggregate::function aggregate::function_of(const std::string& name) {
 aggregate::aggregate(const syntax& node, const expression_compiler& compiler)
     : function_(function_of(node.name)),
       is_distinct_(node.is_distinct && function_ != function::min && function_ != function::max),
-      keeps_inputs_(keeps_all_inputs(node)),
-      zone_(compiler.zone()) {
+      keeps_inputs_(keeps_all_inputs(node)), zone_(compiler.zone()) {
   const auto count = node.argument_count();
   if (function_ == function::text && count != 2)
     throw refusal{node.position, "string_agg takes two arguments",
@@ -77,8 +76,7 @@ aggregate::aggregate(const syntax& node, const expression_compiler& compiler)
   if (node.name.starts_with("bool_")) argument_ = compiler.coerce(std::move(argument_), type::boolean);
   if (function_ == function::text) compile_text(node, compiler);
   if (function_ == function::any) integer_bits_ = argument_.integer_bits;
-  if (function_ <= function::max && function_ != function::count)
-    compile_total(node, compiler);
+  if (function_ <= function::max && function_ != function::count) compile_total(node, compiler);
   if (argument_.of == type::literal) argument_.of = type::text;
   if (function_ >= function::list) compile_order(node, compiler);
   if (function_ == function::list) compile_list(node, compiler);
@@ -135,8 +133,8 @@ void aggregate::compile_total(const syntax& node, const expression_compiler& com
     if (function_ == function::sum && argument_.of != type::bigint && bits > 0 && bits <= 32)
       integer_bits_ = 64;
   }
-  sums_integers_ = function_ == function::sum && argument_.of == type::bigint
-                   && is_small_integer(node.arguments[0]);
+  sums_integers_ =
+      function_ == function::sum && argument_.of == type::bigint && is_small_integer(node.arguments[0]);
   if ((function_ == function::sum || function_ == function::avg) && argument_.of != type::interval)
     argument_ = compiler.coerce(std::move(argument_), type::numeric);
 }

@@ -121,8 +121,7 @@ std::optional<value> read_composite_constant(const value& constant, const types:
 std::optional<composite_comparison> composite_comparison::find(const expression& left,
                                                                const expression& right,
                                                                const expression_compiler& compiler) {
-  if (left.of != type::member && right.of != type::member)
-    return std::nullopt;
+  if (left.of != type::member && right.of != type::member) return std::nullopt;
   const auto operand_of = [&compiler](const expression& own,
                                       const expression& other) -> std::optional<operand> {
     operand out{type_of_composites(own, other)};

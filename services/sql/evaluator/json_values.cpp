@@ -123,8 +123,7 @@ expression compile_builder(const syntax& node, expressions arguments, const expr
     throw refusal{node.position, node.name + " takes a value for each name",
                   "write " + node.name + "('id', id, 'name', name)"};
   member_uses built;
-  for (size_t i = is_object ? 1 : 0; i < arguments.size();
-       i += is_object ? 2 : 1)
+  for (size_t i = is_object ? 1 : 0; i < arguments.size(); i += is_object ? 2 : 1)
     if (!is_object)
       note_part(built, path_step::any_element(), arguments[i]);
     else if (arguments[i - 1].is_constant)

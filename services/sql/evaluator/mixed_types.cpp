@@ -106,9 +106,7 @@ void fit_mixed_types(expressions& alternatives, const expression_compiler& compi
     fit_arrays(typed, compiler);
 }
 
-bool is_bytes(const expression& of) {
-  return family_of(of) == type_family::bytes;
-}
+bool is_bytes(const expression& of) { return family_of(of) == type_family::bytes; }
 
 expression raw_bytes_beside(expression of, const expression& beside, const expression_compiler& compiler) {
   if (is_bytes(of)) return make_raw_bytes(std::move(of), compiler);
@@ -132,8 +130,7 @@ std::optional<expression> compile_bytes_concatenation(const expressions& operand
                                                       const expression_compiler& compiler) {
   const auto &bytes = operands[is_bytes(operands[0]) ? 0 : 1],
              &other = operands[&bytes == operands.data() ? 1 : 0];
-  if (!is_bytes(bytes) || (!is_bytes(other) && other.of != type::literal))
-    return std::nullopt;
+  if (!is_bytes(bytes) || (!is_bytes(other) && other.of != type::literal)) return std::nullopt;
   auto out = make_strict(
       type::member,
       {raw_bytes_beside(operands[0], bytes, compiler), raw_bytes_beside(operands[1], bytes, compiler)},

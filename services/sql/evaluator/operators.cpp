@@ -533,8 +533,7 @@ expression compile_using(const syntax&, expressions arguments, const expression_
       if (is_null(found))
         found = std::move(one);
       else if (!is_null(one) && !(by_type && (*by_type)(found, one) == 0)
-               && !(composites && (*composites)(found, one) == 0)
-               && !are_equal_members(found, one))
+               && !(composites && (*composites)(found, one) == 0) && !are_equal_members(found, one))
         throw data_error{"USING is ambiguous: " + each.label
                          + " differs from that member of an earlier topic, so join with ON"};
     }

@@ -97,8 +97,8 @@ std::string group::key_as_json(const grouping_plan& of, window_bounds window) co
   std::string out = "{";
   for (size_t i = 0; i < of.key_names.size(); ++i) {
     append_json_string(i > 0 ? out += ',' : out, of.key_names[i]);
-    append_json(out += ':', i >= keys.size() ? time_value{window.start_ms * types::micros_per_ms}
- : normalized(keys[i]));
+    append_json(out += ':',
+                i >= keys.size() ? time_value{window.start_ms * types::micros_per_ms} : normalized(keys[i]));
   }
   return out += '}';
 }

@@ -56,7 +56,8 @@ void row_mapper::watch_keys(const values& item) {
   const auto& keys = plan_.grouping->keys;
   spellings_.resize(keys.size());
   for (size_t i = 0; i < keys.size() && !has_warned_; ++i)
-    if (family_of(keys[i]) == type_family::none) has_warned_ = (warning_ = spellings_[i].check(item[i])).has_value();
+    if (family_of(keys[i]) == type_family::none)
+      has_warned_ = (warning_ = spellings_[i].check(item[i])).has_value();
 }
 
 void row_mapper::join_from(size_t source, const item_sink& add) {

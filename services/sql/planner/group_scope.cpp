@@ -67,8 +67,7 @@ bool is_grouped(const query_syntax& of) {
 
 group_scope::group_scope(const statement& resolved, const row_scope& rows, plan& out)
     : statement_(resolved), rows_(rows.compiler()), plan_(out), out_(out.grouping.emplace()),
-      compiler_(rows_.zone(), rows_.now_micros(),
-                [this](const syntax& node) { return resolve(node); }) {
+      compiler_(rows_.zone(), rows_.now_micros(), [this](const syntax& node) { return resolve(node); }) {
   for (const auto& each : resolved.group_by)
     is_window(each) ? plan_window(each) : add_key(each);
   if (out_.window) out_.key_names.push_back(unique_name("window_start", out_.key_names));
@@ -117,10 +116,7 @@ std::optional<expression> group_scope::resolve(const syntax& node) {
                     "a continuous query over a stream has no DISTINCT: its state would grow without end",
                     "group by that column too, or run it as a SELECT that ends"};
     const auto& added =
-        totals_
-            .try_emplace(
-                text, grouping_plan::total{{node, rows_}, totals_.size(), text})
-            .first->second;
+        totals_.try_emplace(text, grouping_plan::total{{node, rows_}, totals_.size(), text}).first->second;
     return total_column(added.of, 1, added.slot, text);
   }
   if (out_.window && !std::ranges::contains(out_.key_texts, text)) refuse_misnamed_bound(node);
@@ -138,10 +134,9 @@ void group_scope::finish() {
   out_.definition = define_inputs(plan_) + "; group by";
   // The names make the keys of a changelog, whose earlier records would not be replaced after a change.
   for (size_t i = 0; i < out_.key_texts.size(); ++i)
-    out_.definition += " " + out_.key_texts[i]
-                       + (out_.window || out_.key_names[i] == out_.key_texts[i]
-                              ? ""
-                              : " as " + out_.key_names[i]);
+    out_.definition +=
+        " " + out_.key_texts[i]
+        + (out_.window || out_.key_names[i] == out_.key_texts[i] ? "" : " as " + out_.key_names[i]);
   out_.definition += time_text_ + "; aggregates";
   for (auto& [text, total] : totals_) {
     out_.definition += " " + text;

@@ -24,7 +24,18 @@ inline constexpr const char* stored_key_name = ",stored key";
 
 // A column of a source.
 struct field {
-  enum class origin : uint8_t { member, key_member, key, stored_key, value, time, topic, partition, offset, header };
+  enum class origin : uint8_t {
+    member,
+    key_member,
+    key,
+    stored_key,
+    value,
+    time,
+    topic,
+    partition,
+    offset,
+    header
+  };
   origin from = origin::member;
   member_path path; // of a member; a header's name is its one step
   std::string name; // for messages
@@ -32,7 +43,7 @@ struct field {
   bool is_tested_for_null = false;
   bool has_alternative = false; // in coalesce()
   bool is_guess = true;         // only the planner has named it, so it may well be absent
-  member_use use = {};         
+  member_use use = {};
   // Within the source's description, also if the query does not compute by it. Null if that has no such column.
   const types::described_column* described = nullptr;
   // -- of a part that expressions take from another field, and that is here only for the reader; see part_values.hpp ---

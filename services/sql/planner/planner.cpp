@@ -128,8 +128,7 @@ source_plan plan_source(const source_syntax& topic, const plan_options& options)
           .is_compacted = is_compacted,
           .reads_changes = topic.read_as == reading::changes,
           .description = description,
-          .uses_description = description
-                              && !options.untyped_topics.contains(topic.topic)};
+          .uses_description = description && !options.untyped_topics.contains(topic.topic)};
 }
 
 std::optional<tree_construct> find_tree_construct(const statement& of) {

@@ -118,15 +118,15 @@ private:
 
 } // namespace
 
-result_key derive_key(logical_plan& tree, column_registry& registry, const plan& of, bool copies_stored_keys) {
+result_key derive_key(logical_plan& tree, column_registry& registry, const plan& of,
+                      bool copies_stored_keys) {
   const auto [parts, usual_count] = key_finder{registry, of}.key_of(tree);
   auto usual = spell_key(std::span{parts}.first(usual_count));
   if (copies_stored_keys && usual.reads_record()) {
     usual.path = {{stored_key_name}};
     registry.number(usual);
   }
-  return {std::move(usual),
-          usual_count < parts.size() ? std::optional{spell_key(parts)} : std::nullopt};
+  return {std::move(usual), usual_count < parts.size() ? std::optional{spell_key(parts)} : std::nullopt};
 }
 
 } // namespace pessoa::sql

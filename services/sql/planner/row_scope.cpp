@@ -17,10 +17,13 @@ namespace {
 
 const std::map<std::string, field::origin>& origins_by_name() {
   using origin = field::origin;
-  static const std::map<std::string, origin> parts{
-      {"_key", origin::key},     {"_value", origin::value},         {"_time", origin::time},
-      {"_topic", origin::topic}, {"_partition", origin::partition}, {"_offset", origin::offset},
-      {stored_key_name, origin::stored_key}};
+  static const std::map<std::string, origin> parts{{"_key", origin::key},
+                                                   {"_value", origin::value},
+                                                   {"_time", origin::time},
+                                                   {"_topic", origin::topic},
+                                                   {"_partition", origin::partition},
+                                                   {"_offset", origin::offset},
+                                                   {stored_key_name, origin::stored_key}};
   return parts;
 }
 
@@ -145,8 +148,7 @@ row_scope::row_scope(std::vector<const syntax*> clauses, const plan_options& opt
                      expression_compiler::resolver resolve_first)
     : clauses_(std::move(clauses)), uses_(out.sources.size()), sources_(out.sources),
       resolve_first_(std::move(resolve_first)),
-      compiler_(options.zone, options.now_micros,
-                [this](const syntax& node) { return resolve(node); }) {
+      compiler_(options.zone, options.now_micros, [this](const syntax& node) { return resolve(node); }) {
   std::map<std::pair<size_t, std::string>, const syntax*> columns;
   for_each_node([&columns, &out](const syntax& node) {
     if (node.of == syntax::kind::column && !node.written_qualifier.empty())
@@ -239,11 +241,12 @@ const syntax* row_scope::only_ingredient(const syntax& node, const syntax* found
 
 expression row_scope::compile_probe(const syntax& condition, const syntax& member) const {
   const auto read = compiler_.compile(member);
-  const expression_compiler probe{
-      compiler_.zone(), compiler_.now_micros(), [&](const syntax& node) {
-        if (!are_same(node, member)) return column_behind_arrows(node) ? std::nullopt : resolve(node);
-        return std::optional{make_column(read.of, 0, 0, read.label, {}, read.described)};
-      }};
+  const expression_compiler probe{compiler_.zone(), compiler_.now_micros(), [&](const syntax& node) {
+                                    if (!are_same(node, member))
+                                      return column_behind_arrows(node) ? std::nullopt : resolve(node);
+                                    return std::optional{
+                                        make_column(read.of, 0, 0, read.label, {}, read.described)};
+                                  }};
   return probe.compile(condition);
 }
 

@@ -15,7 +15,8 @@ namespace {
 
 // Returns the columns of the keys. `usual_key` gets the expression of a derived one.
 std::vector<syntax> add_keys(const statement& of, bound_query& query, column_registry& registry,
-                             const plan& planned, const plan_options& options, std::optional<syntax>& usual_key) {
+                             const plan& planned, const plan_options& options,
+                             std::optional<syntax>& usual_key) {
   if (const auto given = std::ranges::find(query.results, "_key", &result_item::name); has_key_alias(of)) {
     auto key = given->value;
     query.results.erase(given);

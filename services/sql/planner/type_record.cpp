@@ -72,7 +72,8 @@ void add_groups(const plan& from, type_uses& out) {
     out["the key " + grouping.key_texts[i]] = use_of(grouping.keys[i]);
   for (const auto& each : grouping.totals) {
     const auto type = each.of.result_type();
-    out[each.text] = is_typed(type) ? type_record::use{name_of(type)} : use_of(each.of.described().get(), true);
+    out[each.text] =
+        is_typed(type) ? type_record::use{name_of(type)} : use_of(each.of.described().get(), true);
   }
 }
 
@@ -129,13 +130,10 @@ std::string find_change(const type_uses& before, const type_uses& now) {
 struct type_changes {
   std::string stored, column; // the latter only where earlier records have left their share in the state
 
-  type_changes(const type_record& before, const plan& next)
-      : type_changes(before, next, type_record::of(next)) {}
-  type_changes(const type_record& before, const plan& next, const type_record& now)
+  type_changes(const type_record& before, const plan& next) : type_changes(before, type_record::of(next)) {}
+  type_changes(const type_record& before, const type_record& now)
       : stored(find_change(before.stored, now.stored)),
-        column(now.stored.empty()
-                   ? ""
-                   : find_change(before.columns, now.columns)) {}
+        column(now.stored.empty() ? "" : find_change(before.columns, now.columns)) {}
 
   [[nodiscard]] bool any() const { return !stored.empty() || !column.empty(); }
 };

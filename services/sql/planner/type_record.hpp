@@ -38,7 +38,7 @@ struct earlier_run {
 // A description that has appeared since is left out, with a warning, if the query cannot go on with it.
 // Errors: those of make_plan(); invalid_config if the stored state has other types, or if the results of
 // an earlier release would change.
-client::result<std::shared_ptr<const plan>> make_plan_after(earlier_run earlier,
-                                                            const statement& parsed, plan_options options);
+client::result<std::shared_ptr<const plan>> make_plan_after(earlier_run earlier, const statement& parsed,
+                                                            plan_options options);
 
 } // namespace pessoa::sql

@@ -127,8 +127,7 @@ value sort_key(const value& member, const types::time_zone& zone) {
 
 bool are_equal_members(const value& a, const value& b) {
   if (const auto* respelt = std::get_if<respelt_text>(&a))
-    return are_equal_members(b, respelt->text->own)
-           || are_equal_members(b, respelt->text->normal);
+    return are_equal_members(b, respelt->text->own) || are_equal_members(b, respelt->text->normal);
   if (std::holds_alternative<respelt_text>(b)) return are_equal_members(b, a);
   if (a.index() == b.index() && !std::holds_alternative<json_number>(a)) return compare(a, b) == 0;
   const auto *left = text_in(a), *right = text_in(b);

@@ -26,9 +26,10 @@ bool follows_error(const application_reports& reports, client::group_description
 
 } // namespace
 
-reporter::reporter(cluster_access& cluster, const client::group_engine& group,
-                   std::string application, reported_statement statement, settings options)
-    : cluster_(cluster), group_(group), application_(std::move(application)), statement_(std::move(statement)), options_(std::move(options)) {}
+reporter::reporter(cluster_access& cluster, const client::group_engine& group, std::string application,
+                   reported_statement statement, settings options)
+    : cluster_(cluster), group_(group), application_(std::move(application)),
+      statement_(std::move(statement)), options_(std::move(options)) {}
 
 void reporter::start(const client::known_topic& home) {
   home_ = home.info;
@@ -155,7 +156,8 @@ routine<void> reporter::report() {
     change_state(condition::restarting);
   // Later, this worker's own series could be taken for one that no task continues.
   auto first_records = written_member_.empty() ? tidy_reports(stored, others) : std::vector<client::record>{};
-  if (stored.statement != statement_) first_records.push_back(application_reports::statement_record(statement_));
+  if (stored.statement != statement_)
+    first_records.push_back(application_reports::statement_record(statement_));
 
   client::record_writer writer{cluster_};
   for (;;) {

@@ -29,7 +29,7 @@ protected:
 
 // The tasks fill this in for the reporter.
 struct task_findings {
-  std::map<std::string, const watched_task*> tasks;     // by name
+  std::map<std::string, const watched_task*> tasks;    // by name
   std::map<std::string, problem_counts> latest_counts; // of the series that have changed; by id
   missing_causes latest_causes;                        // since they were last collected
   latest_records latest_times;                         // likewise

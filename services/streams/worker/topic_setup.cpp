@@ -48,7 +48,8 @@ public:
     PESSOA_AWAIT_TRY(const auto partitions, find_inputs());
     PESSOA_CO_TRY(layout_.task_counts, count_tasks(plan_, partitions));
     const auto record_topic = topology_topic(plan_.application());
-    PESSOA_AWAIT_TRY(const auto home, open_topology(cluster_, plan_.application(), options_.replicas, recorded_));
+    PESSOA_AWAIT_TRY(const auto home,
+                     open_topology(cluster_, plan_.application(), options_.replicas, recorded_));
     layout_.topology_topic = home;
     wanted_ = topology_record::of(plan_, layout_.task_counts);
     PESSOA_CO_CHECK(recorded_.check_successor(wanted_, plan_));
@@ -423,7 +424,8 @@ routine<client::known_topic> open_topology(cluster_access& cluster, std::string 
   const client::new_topic wanted{topology_topic(application), 1, replicas, internal_settings(true)};
   PESSOA_AWAIT_TRY(const auto home, ensure_topic(cluster, wanted));
   if (home.topic.info.mirror && home.topic.info.restoring)
-    co_return with_remedy(ec::invalid_config, "topic " + wanted.name + " is a mirror that is not promoted yet",
+    co_return with_remedy(ec::invalid_config,
+                          "topic " + wanted.name + " is a mirror that is not promoted yet",
                           "run the application on the source until 'pessoa mirror promote'");
   const client::record_visitor apply = [&recorded](const auto& record) { return recorded.apply(record); };
   PESSOA_AWAIT_CHECK(read_up_to(cluster, home.topic, 0, std::nullopt, apply));

@@ -38,7 +38,6 @@ topology_record topology_record::of(const plan& from, const std::vector<int32_t>
   for (const auto& [column, text] : tags_with_prefix(from.graph.tags, read_column_tag))
     out.read_columns.insert(column);
   for (const auto& part : from.names) {
-    if (!part.is_recorded) continue;
     // As it will be read back, also if a tag is not UTF-8.
     const auto definition =
         json_io::parse<json>(json_io::print(json(part.definition), {.replaces_invalid_utf8 = true}));

@@ -2,8 +2,8 @@
 
 #include "schema/base/shell_word.hpp"
 #include "schema/error_reasons.hpp"
-#include "services/streams/core/statement_tag.hpp"
 #include "services/streams/core/remedies.hpp"
+#include "services/streams/core/statement_tag.hpp"
 #include "services/streams/worker/output_sharing.hpp"
 #include "services/streams/worker/table_topics.hpp"
 
@@ -58,7 +58,8 @@ result<std::unique_ptr<worker>> worker::create(const std::shared_ptr<client::eng
 worker::worker(const std::shared_ptr<client::engine>& core, state_directory directory, worker_options options)
     : cluster_(core, config_for_tasks(options)), directory_(std::move(directory)),
       group_(core, std::make_shared<client::group_engine>(core, cluster_.config(), cluster_.waker())),
-      reporter_(cluster_, *group_.shared(), options.of->application(), statement_of(*options.of, options.given), options.given),
+      reporter_(cluster_, *group_.shared(), options.of->application(),
+                statement_of(*options.of, options.given), options.given),
       context_{options.of, std::move(options.given), options.idle_after,  options.steps_per_turn, cluster_,
                directory_, *group_.shared(),         reporter_.findings()},
       swept_at_(core->now()), life_(live()) {}
@@ -270,7 +271,6 @@ metrics worker::current_metrics() const {
   for (const auto& [id, each] : tasks_) {
     out.running_tasks += each.running() ? 1 : 0;
     out.lag += each.running() ? each.lag() : 0;
-    out.missing_results += each.running() ? each.tables().missing_results : 0;
     out.missing_rows += each.running() ? each.tables().missing_rows : 0;
   }
   return out;

@@ -33,9 +33,7 @@ constexpr size_t worker_memory_bytes_min = 16 << 20;
 
 bool has_closing_windows(const sql::plan& plan) { return plan.window() != nullptr; }
 
-bool joins_stream_with_tables(const sql::plan& plan) {
-  return plan.sources.size() > 1 && !plan.stream_join;
-}
+bool joins_stream_with_tables(const sql::plan& plan) { return plan.sources.size() > 1 && !plan.stream_join; }
 
 // The grace of a window is event time, and may be days. A record that waits holds up its partition.
 std::chrono::milliseconds row_wait_of(const sql::plan& plan, const continuous_options& options) {
@@ -52,7 +50,8 @@ void warn_of_compacted_target(const client::cluster& cluster, const std::string&
           "the keys of their input records");
 }
 
-bool has_definition(const streams::topology_record& earlier, const char* name, const std::string& definition) {
+bool has_definition(const streams::topology_record& earlier, const char* name,
+                    const std::string& definition) {
   const auto found = earlier.names.find(name);
   return found != earlier.names.end() && (found->second.definition + ';').contains(definition + ';');
 }
@@ -88,8 +87,8 @@ public:
     if (!target) schemas_.preview_signals = &signals_;
     const std::string application = target ? application_of(options_, *target) : preview_name;
     const auto output = target.value_or(preview_name);
-    topology_ = std::make_unique<query::sql_topology>(plan_, application, output, options_.grace.value_or(0ms),
-                                                      tables_.get(), schemas_);
+    topology_ = std::make_unique<query::sql_topology>(plan_, application, output,
+                                                      options_.grace.value_or(0ms), tables_.get(), schemas_);
     topology_->record_statement(options_.statement);
     if (target) topology_->tag_descriptions(query_.topics, *target, read_columns_);
     auto ended = target ? insert(*target) : follow();
@@ -112,8 +111,8 @@ private:
 
   client::result<void> check_columns(const std::string& target) {
     auto columns = sql::compare_read_columns(plan_, options_.earlier.read_columns);
-    PESSOA_CHECK(query::report_column_losses(plan_, columns, application_of(options_, target),
-                                             target, [this](const std::string& text) { term_.warn(text); }));
+    PESSOA_CHECK(query::report_column_losses(plan_, columns, application_of(options_, target), target,
+                                             [this](const std::string& text) { term_.warn(text); }));
     read_columns_ = std::move(columns.to_record);
     if (!checks_names()) return {};
     return query::check_member_names(cluster_, query_, schemas_.decoding,
@@ -122,7 +121,8 @@ private:
 
   client::result<void> load_tables() {
     if (!joins_stream_with_tables(plan_)) return {};
-    const bool has_inner_join = !std::ranges::all_of(std::span{plan_.sources}.subspan(1), &sql::source_plan::is_left_join);
+    const bool has_inner_join =
+        !std::ranges::all_of(std::span{plan_.sources}.subspan(1), &sql::source_plan::is_left_join);
     const query::followed_tables::options wanted{
         memory_bytes_, flags_.settings.on_bad_record != streams::bad_record_policy::stop,
         has_inner_join && !options_.drops_unmatched, row_wait_of(plan_, options_)};
@@ -147,27 +147,33 @@ private:
     const auto& earlier = options_.earlier;
     const auto rules = query::recorded_rules(earlier.statement);
     if (rules == 1 && plan_.window() != nullptr && plan_.window()->has_local_days && !earlier.names.empty())
-      return sql::query_failure{ec::invalid_config,
-                                "the stored windows begin at midnight UTC, and windows of days now follow --time-zone",
-                                "to go on with them, write their lengths in hours, as in '24 hours'"}
+      return sql::query_failure{
+          ec::invalid_config,
+          "the stored windows begin at midnight UTC, and windows of days now follow --time-zone",
+          "to go on with them, write their lengths in hours, as in '24 hours'"}
           .why;
     if ((plan_.grouping && !has_definition(earlier, query::totals_name, plan_.grouping->definition))
-        || (plan_.stream_join && !has_definition(earlier, query::matches_name, plan_.stream_join->definition)))
+        || (plan_.stream_join
+            && !has_definition(earlier, query::matches_name, plan_.stream_join->definition)))
       return {};
     const auto application = application_of(options_, target);
     PESSOA_CHECK(query::regroup(cluster_, plan_, *topology_,
                                 {application, target, rules, options_.grace.value_or(0ms)},
                                 [this](const std::string& text) { term_.say(text); }));
     if (rules < query::present_rules)
-      term_.say(application + " began under release 0.5 or earlier; later records follow the rules of this one");
+      term_.say(application
+                + " began under release 0.5 or earlier; later records follow the rules of this one");
     return {};
   }
 
   client::result<void> insert(const std::string& target) {
-    if (const auto migrated = options_.follows_earlier_release() ? migrate_state(target) : client::result<void>{}; !migrated)
+    if (const auto migrated =
+            options_.follows_earlier_release() ? migrate_state(target) : client::result<void>{};
+        !migrated)
       return report_failed_start(cluster_, target, options_, migrated.error());
     if (const auto& table = plan_.sources.front(); table.is_table && options_.has_changed())
-      term_.warn("the changed statement applies only to later records, because this query copies " + table.topic
+      term_.warn("the changed statement applies only to later records, because this query copies "
+                 + table.topic
                  + " record by record; to apply it to the rows that are left, stop the query and run: "
                  + command_for("group seek", application_of(options_, target), "--to start"));
     if (plan_.writes_table()) {
@@ -374,7 +380,8 @@ std::optional<sql::earlier_run> recall_types(const client::cluster& cluster, con
     if (!group) return group.error().code != ec::not_found;
     return std::ranges::any_of(group->offsets, [](const auto& each) { return each.committed > 0; });
   };
-  return sql::earlier_run{sql::type_record::decode(options.earlier.types), options.has_changed(), has_committed,
+  return sql::earlier_run{sql::type_record::decode(options.earlier.types), options.has_changed(),
+                          has_committed,
                           joined(command_for("streams reset", application, "--yes"), "; ",
                                  command_for("topic delete", target, "--yes")),
                           std::move(definitions)};

@@ -53,7 +53,9 @@ client::new_topic output_for(const query::planned_query& query, const std::strin
   return out;
 }
 
-bool is_table(const client::topic_info& topic) { return is_compacted(topic) && !client::has_retention(topic); }
+bool is_table(const client::topic_info& topic) {
+  return is_compacted(topic) && !client::has_retention(topic);
+}
 
 // Before anything is created. Returns the size of the largest result that the output takes.
 client::result<size_t> check_output(const client::cluster& cluster, const std::string& target,
@@ -73,7 +75,8 @@ client::result<size_t> check_output(const client::cluster& cluster, const std::s
     return client::with_remedy(
         ec::topic_owned,
         joined("topic ", target, " has records that this view has not written, and it would delete them"),
-        joined("insert into another topic; or, to replace those records, run: ", hand_over_command(target, owner)));
+        joined("insert into another topic; or, to replace those records, run: ",
+               hand_over_command(target, owner)));
   if (client::has_retention(topic))
     return client::with_remedy(ec::invalid_config,
                                joined("topic ", target, " must keep the latest result of each key"),
@@ -167,9 +170,11 @@ client::result<bool> prefers_view(const client::cluster& cluster, const sql::sta
                                   const continuous_options& options) {
   if (options.earlier.is_view()) return true;
   if (sql::needs_view(parsed) || parsed.sources.size() != 1) return false;
-  const auto input = cluster.topic(parsed.sources.front().topic), output = cluster.topic(parsed.target.value());
+  const auto input = cluster.topic(parsed.sources.front().topic),
+             output = cluster.topic(parsed.target.value());
   for (const auto* each : {&input, &output})
-    if (!*each && query::is_temporary(each->error()) && each->error().code != ec::unknown_topic) return each->error();
+    if (!*each && query::is_temporary(each->error()) && each->error().code != ec::unknown_topic)
+      return each->error();
   if (!input || client::has_retention(*input) || (output && !is_table(*output))) return false;
   sql::plan_options planning;
   if (is_compacted(*input)) planning.compacted.insert(input->name);
@@ -190,7 +195,8 @@ int run_stored_view(const client::cluster& cluster, const query::planned_query& 
     if (const auto valid = check_topic_name(each); !valid)
       return term.usage(valid.error().message, "pessoa sql");
   const auto bytes_max = check_output(cluster, target, joined(query_owner_prefix, name), options.earlier);
-  if (!bytes_max) return program::fail_at_runtime(term, report_failed_start(cluster, target, options, bytes_max.error()));
+  if (!bytes_max)
+    return program::fail_at_runtime(term, report_failed_start(cluster, target, options, bytes_max.error()));
   const auto disk = persistence::make_posix_storage_env();
   const auto directory = open_state_directory(*disk, settings, name, term);
   if (!directory)
@@ -211,7 +217,8 @@ int run_stored_view(const client::cluster& cluster, const query::planned_query& 
   };
   auto setup = make_view_setup(cluster, query, options, plan_again, log,
                                [log](const std::string& text) { log("warning: " + text); });
-  setup.open_disk = std::bind_front(view::make_spill_files, std::ref(*disk), joined(directory->path(), '/', spill_folder));
+  setup.open_disk =
+      std::bind_front(view::make_spill_files, std::ref(*disk), joined(directory->path(), '/', spill_folder));
   setup.encode = make_encoder(schemas, target, *bytes_max);
   const view::stored_view stored{name,
                                  list_topics(query),

@@ -105,7 +105,8 @@ source_node make_source(std::string topic, read_options<V> options) {
           std::move(decode_record),
           std::move(gate),
           sees_tombstones,
-          is_table, may_drop};
+          is_table,
+          may_drop};
 }
 
 // The changes of a row_node's groups, in the tasks that own those groups. One or more group_nodes follow.
