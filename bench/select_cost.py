@@ -1,5 +1,6 @@
 """CPU time of queries that end, with the node's, beside DuckDB on the same JSON in a file."""
 import json
+import math
 import os
 import random
 import statistics
@@ -10,6 +11,7 @@ from thread_shares import cpu_seconds
 from world import BINARY, World
 
 CUSTOMERS = 50_000
+TARGET = 1.5  # times DuckDB's CPU time
 SELECTS = {
     "filter": "SELECT count(*) FROM orders WHERE amount > 900 AND shop = 'shop-1'",
     "few groups": "SELECT shop, count(*), sum(amount) FROM orders GROUP BY shop",
@@ -55,12 +57,18 @@ def duckdb_seconds(world: World, select: str) -> float:
     return float(subprocess.run([sys.executable, "-c", DUCKDB, world.path(""), select], check=True, capture_output=True).stdout)
 
 
-def compare_selects(world: World, records: int, rounds: int, other: str | None) -> None:
+def compare_selects(world: World, records: int, rounds: int, other: str | None) -> bool:
+    """Whether all queries meet the target."""
     write_topics(world, records)
     programs = {"Pessoa": BINARY, **({"the other build": other} if other else {})}
+    met = True
     for name, select in SELECTS.items():
         runs = [[duckdb_seconds(world, select), *(pessoa_seconds(world, each, select) for each in programs.values())]
                 for _ in range(rounds)]
         medians = [statistics.median(known) if (known := [one for one in each if one is not None]) else None for each in zip(*runs)]
         print(f"{name:12}", *(f"{kind} fails" if seconds is None else f"{kind} {seconds / records * 1e6:5.2f} us a record"
-                              for kind, seconds in zip(["DuckDB", *programs], medians)), sep="  ", flush=True)
+                              for kind, seconds in zip(["DuckDB", *programs], medians)), sep="  ", end="  ")
+        ratio = medians[1] / medians[0] if medians[0] and medians[1] else math.inf
+        print(f"{ratio:.2f} times DuckDB's; the target is {TARGET}: {'met' if ratio <= TARGET else 'MISSED'}", flush=True)
+        met &= ratio <= TARGET
+    return met

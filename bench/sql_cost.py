@@ -1,13 +1,20 @@
-"""Records per CPU second of a worker, for the same queries as SQL and as flags, or in two builds; and the memory of oversized queries."""
+"""Records per CPU second of a worker, for the same queries as SQL and as flags, or in two builds; and the memory of oversized queries.
+
+--flink, --selects and --views measure against targets instead. They can be combined, and end with 1 if a target is missed.
+"""
 import argparse
 import json
 import os
 import random
 import statistics
 import subprocess
+import sys
 import time
 
+from continuous_cases import CASES
+from flink_cost import compare_with_flink
 from select_cost import compare_selects
+from sql_processes import one_node
 from view_cost import measure_views
 from world import BINARY, World
 
@@ -100,24 +107,35 @@ def measure_memory(world: World, mebibytes: int) -> None:
         print(f"{int(ended.stderr.split()[-1]) / 1024 / mebibytes:.2f} times --memory, {outcome}: {statement}")
 
 
+def meets_targets(options: argparse.Namespace) -> bool:
+    met = options.flink is None or compare_with_flink(options)
+    if options.selects:
+        with one_node() as world:
+            met &= compare_selects(world, options.records, options.rounds, options.other)
+    if options.views:
+        with one_node() as world:
+            met &= measure_views(world, options.records, options.rounds, options.memory or 32)
+    print("all targets are met" if met else "a target is MISSED")
+    return met
+
+
 def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__)
+    parser = argparse.ArgumentParser(description=__doc__, allow_abbrev=False)
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--records", type=int, default=1_000_000)
     parser.add_argument("--other", metavar="PESSOA", help="another build, whose flags are the base of the ratios")
     parser.add_argument("--builds", metavar="PESSOA", help="instead, compare SQL over streams and tables with that of another build")
     parser.add_argument("--memory", type=int, metavar="MIB", help="measure oversized queries instead; needs GNU time")
-    parser.add_argument("--selects", action="store_true", help="instead, compare queries that end with DuckDB, and with --other")
-    parser.add_argument("--views", action="store_true", help="instead, measure views; --memory is then that of their test of spilling (32)")
+    parser.add_argument("--selects", action="store_true", help="compare queries that end with DuckDB, and with --other")
+    parser.add_argument("--views", action="store_true", help="the delays, takeover and memory of views; they spill at --memory (32)")
+    parser.add_argument("--flink", nargs="*", choices=[case.name for case in CASES],
+                        help="compare these continuous queries (all) with Flink SQL; needs Java and Maven")
+    parser.add_argument("--checkpoint-seconds", type=int, default=10, metavar="S", help="between Flink's checkpoints (10)")
+    parser.add_argument("--jars", default="build/interop/java/flink-sql", help=argparse.SUPPRESS)
     options = parser.parse_args()
-    world = World()
-    world.setUp()
-    try:
-        world.start()
-        if options.selects:
-            return compare_selects(world, options.records, options.rounds, options.other)
-        if options.views:
-            return measure_views(world, options.records, options.rounds, options.memory or 32)
+    if options.flink is not None or options.selects or options.views:
+        sys.exit(0 if meets_targets(options) else 1)
+    with one_node() as world:
         results = write_orders(world, options.records)
         if options.memory:
             measure_memory(world, options.memory)
@@ -125,8 +143,6 @@ def main() -> None:
             compare_builds(world, options, results)
         else:
             compare(world, options, results)
-    finally:
-        world.clean()
 
 
 if __name__ == "__main__":

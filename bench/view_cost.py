@@ -1,28 +1,21 @@
-"""Views: their CPU time beside that of the same statement as a stream application, their memory, their delay, and a takeover."""
+"""Views: their memory, the delay from a change to its result, and a takeover."""
 import json
-import os
 import random
 import statistics
 import subprocess
+import threading
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
+from sql_processes import as_view, cpu_seconds
 from world import BINARY, World
 
-SHOPS, LANDS, CHANGES = 1000, 10, 300
-QUERIES = {"sum of a table": "SELECT shop, count(*) AS n, sum(cents) AS total FROM {} GROUP BY 1",
-           "sum of a join": "SELECT s.land, count(*) AS n, sum(o.cents) AS total FROM {} o JOIN shops s ON s.name = o.shop GROUP BY 1"}
-
-
-def as_view(select: str) -> str:
-    return f"WITH results AS ({select}) SELECT * FROM results"
-
-
-def cpu_seconds(process: subprocess.Popen[bytes]) -> float:
-    fields = Path(f"/proc/{process.pid}/stat").read_text().rsplit(")", 1)[1].split()
-    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+SHOPS, LANDS = 1000, 10
+CHANGES_PER_ROUND, TARGET_MS = 300, 100
+LIFETIME_SECONDS = 1800  # of any process, so that no wait for its output is endless
+SELECT = "SELECT s.land, count(*) AS n, sum(o.cents) AS total FROM {} o JOIN shops s ON s.name = o.shop GROUP BY 1"
 
 
 def peak_mebibytes(process: subprocess.Popen[bytes]) -> float:
@@ -39,9 +32,12 @@ def write_table(world: World, topic: str, rows: Iterator[dict[str, object]], key
 def running(world: World, *arguments: str) -> Iterator[subprocess.Popen[bytes]]:
     with subprocess.Popen([BINARY, *arguments], env=world.env, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL,
                           bufsize=0 if arguments[0] == "produce" else -1) as process:
+        bound = threading.Timer(LIFETIME_SECONDS, process.kill)
+        bound.start()
         try:
             yield process
         finally:
+            bound.cancel()
             process.kill()
 
 
@@ -51,15 +47,23 @@ class Output:
     def __init__(self, reader: subprocess.Popen[bytes]) -> None:
         assert reader.stdout
         self.lines = reader.stdout
-        self.counts: dict[bytes, int] = {}
-        self.total = 0
+        self.counts: dict[str, int] = {}  # of each land
+
+    def read_until(self, holds: Callable[[], bool]) -> None:
+        while not holds():
+            if not (line := self.lines.readline()):
+                raise RuntimeError("the consumer has ended before the view had the expected result")
+            key, value = line.split(b"\t")
+            if value.startswith(b"{"):
+                self.counts[json.loads(key)["land"]] = json.loads(value)["n"]
+            else:
+                self.counts.pop(json.loads(key)["land"], None)
 
     def await_count(self, rows: int) -> None:
-        while self.total != rows:
-            key, value = self.lines.readline().rstrip(b"\n").split(b"\t")
-            count = json.loads(value)["n"] if value.startswith(b"{") else 0
-            self.total += count - self.counts.get(key, 0)
-            self.counts[key] = count
+        self.read_until(lambda: sum(self.counts.values()) == rows)
+
+    def await_land(self, land: str) -> None:
+        self.read_until(lambda: land in self.counts)
 
 
 @contextmanager
@@ -71,60 +75,64 @@ def inserting(world: World, select: str, *flags: str) -> Iterator[tuple[subproce
         yield worker, Output(reader)
 
 
-def compare_cpu(world: World, rows: int, rounds: int) -> None:
-    node = world.nodes[0].process
-    for name, query in QUERIES.items():
-        select = query.format("orders")
-        seconds: tuple[list[float], list[float]] = [], []
-        for _ in range(rounds):
-            for each, statement in zip(seconds, (as_view(select), select)):
-                before = cpu_seconds(node)
-                with inserting(world, statement) as (worker, output):
-                    output.await_count(rows)
-                    each.append(cpu_seconds(worker) + cpu_seconds(node) - before)
-        view, application = (1e6 * statistics.median(each) / rows for each in seconds)
-        print(f"{name}: {view:.2f} µs a row, worker and node, as a view, {application:.2f} as an application, {view / application:.2f}",
-              flush=True)
-
-
 def measure_memory(world: World, rows: int, mebibytes: int) -> None:
     for topic, count, memory in (("tenth", rows // 10, mebibytes), ("orders", rows, mebibytes), ("orders", rows, 100 * mebibytes)):
-        with inserting(world, as_view(QUERIES["sum of a join"].format(topic)), "--memory", f"{memory}MiB") as (worker, output):
+        with inserting(world, as_view(SELECT.format(topic)), "--memory", f"{memory}MiB") as (worker, output):
             output.await_count(count)
             print(f"{count:,} rows with --memory {memory}MiB: {cpu_seconds(worker):.2f} CPU s, {peak_mebibytes(worker):.0f} MiB at most",
                   flush=True)
 
 
-def measure_delays(world: World, rows: int) -> None:
+def report_delays(table: str, delays: list[float]) -> bool:
+    p99 = 1000 * statistics.quantiles(delays, n=100, method="inclusive")[98]
+    print(f"from a producer of the {table} table through the view to a consumer: {1000 * statistics.median(delays):.0f} ms, "
+          f"{p99:.0f} ms at p99; the target is {TARGET_MS}: {'met' if p99 <= TARGET_MS else 'MISSED'}", flush=True)
+    return p99 <= TARGET_MS
+
+
+def send(writer: subprocess.Popen[bytes], **row: object) -> float:
+    assert writer.stdin
+    began = time.monotonic()
+    writer.stdin.write(json.dumps(row).encode() + b"\n")
+    return began
+
+
+def measure_delays(world: World, rows: int, changes: int) -> bool:
     draw = random.Random(2)
-    with (inserting(world, as_view(QUERIES["sum of a join"].format("tenth"))) as (worker, output),
-          running(world, "produce", "tenth", "--key-field", "id") as writer):
-        def add_row(number: int) -> float:
-            assert writer.stdin
-            began = time.monotonic()
-            writer.stdin.write(json.dumps({"id": -number, "shop": "shop-0", "cents": 1}).encode() + b"\n")
+    with (inserting(world, as_view(SELECT.format("tenth"))) as (worker, output),
+          running(world, "produce", "tenth", "--key-field", "id") as orders,
+          running(world, "produce", "shops", "--key-field", "name") as shops):
+        def add_order(number: int) -> float:
+            began = send(orders, id=-number, shop=f"shop-{number % SHOPS}", cents=1)
             output.await_count(rows + number)
             return time.monotonic() - began
+
+        def move_shop(number: int) -> float:
+            """To a new land. The shop has at least the order that add_order gave it."""
+            began = send(shops, name=f"shop-{number % SHOPS}", land=f"new-{number}")
+            output.await_land(f"new-{number}")
+            return time.monotonic() - began
+
+        def delays(change: Callable[[int], float]) -> Iterator[float]:
+            for number in range(1, changes + 1):
+                time.sleep(draw.random() / 20)
+                yield change(number)
 
         output.await_count(rows)
         assert isinstance(worker.args, list)
         with running(world, *worker.args[1:]):
-            delays = []
-            for number in range(1, CHANGES + 1):
-                time.sleep(draw.random() / 20)
-                delays.append(1000 * add_row(number))
-            print(f"from a producer through the view to a consumer: {statistics.median(delays):.0f} ms, "
-                  f"{statistics.quantiles(delays, n=100)[98]:.0f} ms at p99")
+            met = [report_delays("first", list(delays(add_order))), report_delays("joined", list(delays(move_shop)))]
             worker.kill()
-            print(f"from a kill to the standby's first result: {add_row(CHANGES + 1):.2f} s")
+            print(f"from a kill to the standby's first result: {add_order(changes + 1):.2f} s")
+    return all(met)
 
 
-def measure_views(world: World, rows: int, rounds: int, mebibytes: int) -> None:
+def measure_views(world: World, rows: int, rounds: int, mebibytes: int) -> bool:
+    """Whether the delays meet their target."""
     draw = random.Random(1)
     write_table(world, "shops", ({"name": f"shop-{i}", "land": f"land-{i % LANDS}"} for i in range(SHOPS)), "name")
     for topic, count in (("orders", rows), ("tenth", rows // 10)):
         write_table(world, topic, ({"id": i, "shop": f"shop-{draw.randrange(SHOPS)}", "cents": draw.randrange(10_000), "note": "x" * 60}
                                    for i in range(count)), "id")
-    compare_cpu(world, rows, rounds)
     measure_memory(world, rows, mebibytes)
-    measure_delays(world, rows // 10)
+    return measure_delays(world, rows // 10, rounds * CHANGES_PER_ROUND)
