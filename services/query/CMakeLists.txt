@@ -4,6 +4,7 @@ pessoa_library(pessoa_query PRECOMPILED pessoa_cli_headers
     cluster_supply.cpp
     key_reader.cpp
     query.cpp
+    sampling.cpp
     statement_record.cpp
     topic_reader.cpp
     look_ahead.cpp

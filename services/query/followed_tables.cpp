@@ -22,8 +22,8 @@ bool expects_misses(const sql::source_plan& table) {
 
 } // namespace
 
-client::result<std::unique_ptr<followed_tables>> followed_tables::start(const client::cluster& cluster,
-                                                                        planned_query query, options given) {
+client::result<std::unique_ptr<followed_tables>>
+followed_tables::start(const client::cluster& cluster, planned_query query, const options& given) {
   PESSOA_TRY(auto source, create_lone_consumer(cluster, {{"isolation.level", "read_committed"}}));
   std::unique_ptr<followed_tables> out{
       new followed_tables{cluster, std::move(query), std::move(source), given}};
@@ -36,14 +36,15 @@ client::result<std::unique_ptr<followed_tables>> followed_tables::start(const cl
     PESSOA_TRY(auto reader, self->open_reader(i));
     auto rows = std::make_unique<sql::row_table>(*self->query_.plan, i, self->memory_, reject,
                                                  make_part_decoder(self->decoding_));
-    self->tables_.push_back({std::move(reader), std::move(rows)});
+    self->tables_.push_back({std::move(reader), std::move(rows),
+                             self->query_.plan->sources[i].awaits_sample ? given.on_first_record : nullptr});
   }
   self->thread_ = std::jthread{[self](const std::stop_token& stop) { self->follow(stop); }};
   return out;
 }
 
 followed_tables::followed_tables(client::cluster cluster, planned_query query, client::consumer source,
-                                 options given)
+                                 const options& given)
     : cluster_(std::move(cluster)), query_(std::move(query)), source_(std::move(source)),
       skips_bad_records_(given.skips_bad_records), keeps_unmatched_(given.keeps_unmatched),
       row_wait_(given.row_wait), memory_(given.memory_bytes, "or raise --memory"),
@@ -177,6 +178,11 @@ client::result<void> followed_tables::catch_up(table& behind, const std::stop_to
   auto& reader = behind.reader;
   auto apply = [this, &behind, &stop](const client::received& record) {
     if (stop.stop_requested() || !decoding_.await(record, [&stop] { return !stop.stop_requested(); })) return;
+    if (behind.on_first_record && record.value) {
+      behind.on_first_record();
+      throw sql::query_failure{ec::invalid_config,
+                               joined("the types in ", record.topic, " are not settled yet"), ""};
+    }
     const auto held = lock();
     behind.rows->apply(record);
   };

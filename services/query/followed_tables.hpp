@@ -24,11 +24,13 @@ public:
     bool skips_bad_records = false;
     bool keeps_unmatched = false; // as dead letters
     std::chrono::milliseconds row_wait{0};
+    // Called on the thread of the tables at the first record of one that awaits its sample. Following then fails. May be empty.
+    std::function<void()> on_first_record = {};
   };
 
   // Requires: the query joins tables.
   static client::result<std::unique_ptr<followed_tables>> start(const client::cluster& cluster,
-                                                                planned_query query, options given);
+                                                                planned_query query, const options& given);
 
   // Whether the first round has ended, or following has failed.
   [[nodiscard]] bool is_loaded() const;
@@ -53,6 +55,7 @@ private:
   struct table {
     topic_reader reader;
     std::unique_ptr<sql::row_table> rows;
+    std::function<void()> on_first_record; // may be empty
   };
 
   using partition_ends = std::map<int32_t, int64_t>;
@@ -61,7 +64,8 @@ private:
     partition_ends ends = {};
   };
 
-  followed_tables(client::cluster cluster, planned_query query, client::consumer source, options given);
+  followed_tables(client::cluster cluster, planned_query query, client::consumer source,
+                  const options& given);
   client::result<topic_reader> open_reader(size_t source);
   void follow(const std::stop_token& stop);
   client::result<void> run_round(const std::stop_token& stop);

@@ -10,15 +10,16 @@ look_ahead::look_ahead(std::unique_ptr<source_reader> reader, const planned_quer
       decoding_(query.decoding, [](const std::string&) {}),
       survey_(*query.plan, source, memory, make_part_decoder(decoding_)) {}
 
-sql::member_content look_ahead::content_of(const sql::field& member, uint64_t records_min) {
-  read_until(
-      [&] { return records_ >= records_min || survey_.content_of(member) == sql::member_content::other; });
-  return survey_.content_of(member);
+sql::field_sample look_ahead::sample_of(const sql::field& member, uint64_t records_min) {
+  read_until([&] {
+    return records_ >= records_min || survey_.sample_of(member).content == sql::member_content::other;
+  });
+  return survey_.sample_of(member);
 }
 
 bool look_ahead::has_member(size_t slot) {
-  read_until([&] { return survey_.has_found(slot); });
-  return survey_.has_found(slot);
+  read_until([&] { return survey_.reader().has_found(slot); });
+  return survey_.reader().has_found(slot);
 }
 
 void look_ahead::read_until(const std::function<bool()>& is_answered) {

@@ -15,10 +15,8 @@ public:
              sql::memory_budget& memory, std::function<void()> check);
 
   // It may stop after `records_min` records of the source.
-  sql::member_content content_of(const sql::field& member, uint64_t records_min);
+  sql::field_sample sample_of(const sql::field& member, uint64_t records_min);
   bool has_member(size_t slot);
-  // As far as it has read.
-  [[nodiscard]] const std::set<size_t>& scales_of(size_t slot) const { return survey_.scales_of(slot); }
 
 private:
   void read_until(const std::function<bool()>& is_answered);

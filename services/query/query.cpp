@@ -9,11 +9,13 @@
 #include "services/query/look_ahead.hpp"
 #include "services/query/name_check.hpp"
 #include "services/query/part_decoder.hpp"
+#include "services/query/sampling.hpp"
 #include "services/schemas/topic_columns.hpp"
 #include "services/sql/evaluator/similar_names.hpp"
 #include "services/sql/execution/row_mapper.hpp"
 #include "services/sql/operators/dataflow.hpp"
 #include "services/sql/planner/planner.hpp"
+#include "services/sql/planner/settled_types.hpp"
 #include "services/sql/values/comparison.hpp"
 
 #include <algorithm>
@@ -68,10 +70,10 @@ private:
         .first->second;
   }
 
-  sql::member_content content_in(size_t source, const sql::field& member) {
+  sql::field_sample sample_of(size_t source, const sql::field& member) {
     const bool may_end_early = plan_.sources[source].may_end_early;
-    return ahead(source).content_of(member, may_end_early ? summary_.records + limited_look_ahead_records
-                                                          : UINT64_MAX);
+    return ahead(source).sample_of(member, may_end_early ? summary_.records + limited_look_ahead_records
+                                                         : UINT64_MAX);
   }
 
   // The other decisions wait until a reader meets a value for which they matter.
@@ -83,12 +85,12 @@ private:
       if (std::ranges::any_of(linked.places, meets_unread)
           || std::ranges::any_of(linked.root->stand_ins,
                                  [](const std::string& each) { return sql::normal_number(each) != each; }))
-        decide_spellings(linked, nullptr);
+        settle_matching(plan_, linked, samples_);
     for (const auto& linked : plan_.parts)
       if (const auto [source, slot] = linked.places.front();
           plan_.sources[source].fields[slot].empty_is == sql::empty_text::by_other_values
           && std::ranges::any_of(linked.places, meets_unread))
-        decide_empty_text(linked);
+        settle_empty_text(plan_, linked, samples_);
   }
 
   // Of a member, and of those with which it is matched.
@@ -96,55 +98,13 @@ private:
     const sql::field_place place{source, plan_.sources[source].slot_of(member).value_or(SIZE_MAX)};
     for (const auto& linked : planned_.plan->links)
       if (member.use.is_matched && std::ranges::count(linked.places, place) > 0) {
-        if (!linked.root->has_numbers) decide_spellings(linked, &member);
+        if (!linked.root->has_numbers) settle_matching(plan_, linked, samples_);
         return linked.root->has_numbers == true ? sql::member_content::numbers_or_times
                                                 : sql::member_content::other;
       }
     for (const auto& linked : plan_.parts)
-      if (std::ranges::contains(linked.places, place)) return decide_empty_text(linked);
-    return content_in(source, member);
-  }
-
-  sql::member_content decide_empty_text(const sql::linked_parts& linked) {
-    auto content = sql::member_content::nothing;
-    for (const auto& [source, slot] : linked.places)
-      content = std::max(content, content_in(source, plan_.sources[source].fields[slot]));
-    for (const auto& each : linked.uses)
-      each->is_never_empty = content == sql::member_content::numbers_or_times;
-    return content;
-  }
-
-  // `padded`: the member that has a number with needless zeros; null if a constant has them.
-  void decide_spellings(const sql::linked_members& linked, const sql::field* padded) {
-    linked.root->has_numbers = true;
-    if (std::ranges::all_of(linked.places, [this](const auto& at) {
-          return plan_.sources[at.first].fields[at.second].use.is_converted;
-        }))
-      return;
-    std::string numbers, texts; // names
-    std::set<size_t> scales;
-    bool warns_itself = false;
-    for (const auto& [source, slot] : linked.places) {
-      const auto& member = plan_.sources[source].fields[slot];
-      const bool is_text =
-          content_in(source, member) == sql::member_content::other && !member.use.is_converted;
-      auto& names = is_text ? texts : numbers;
-      names += (names.empty() ? "" : " and ") + member.name;
-      const auto& own = ahead(source).scales_of(slot);
-      scales.insert(own.begin(), own.end());
-      warns_itself = warns_itself || (&member == padded && own.size() > 1 && !member.use.is_converted);
-    }
-    for (const auto& each : linked.root->stand_ins)
-      scales.insert(sql::scale_of(each));
-    linked.root->has_numbers = texts.empty();
-    if (!texts.empty() && !numbers.empty())
-      hooks_.warn(
-          joined("the numbers in ", numbers, " are matched as text, like the values of ", texts,
-                 ", so their last zeros count; cast them with ::numeric, or with ::text if that is meant"));
-    else if (texts.empty() && scales.size() > 1 && !warns_itself)
-      hooks_.warn(
-          joined("there are only numbers in ", numbers,
-                 ", so their last zeros do not count; cast them with ::text if they do, or with ::numeric"));
+      if (std::ranges::contains(linked.places, place)) return settle_empty_text(plan_, linked, samples_);
+    return sample_of(source, member).content;
   }
 
   void check_names(size_t source, bool has_read_all) {
@@ -219,6 +179,7 @@ private:
   std::optional<size_t> source_;                // that is being read
   std::vector<client::scan_progress> progress_; // by source
   std::map<size_t, look_ahead> ahead_;          // by source
+  sql::sample_finder samples_ = std::bind_front(&query_run::sample_of, this);
   query_summary summary_;
   schemas::record_decoding decoding_;
   sql::dataflow query_;
@@ -261,6 +222,7 @@ client::result<planned_query> plan_query(const client::cluster& cluster, sql::st
   sql::plan_options options{.zone = setup.zone,
                             .wording = setup.wording,
                             .rows_max = setup.rows_max,
+                            .samples = setup.samples,
                             .is_view = setup.is_view,
                             .copies_stored_keys = setup.copies_stored_keys};
   std::map<std::string, client::topic_info> topics;
@@ -272,10 +234,18 @@ client::result<planned_query> plan_query(const client::cluster& cluster, sql::st
   }
   if (!setup.is_continuous)
     options.now_micros = std::chrono::system_clock::now().time_since_epoch() / std::chrono::microseconds{1};
-  PESSOA_TRY(out.plan, setup.earlier ? sql::make_plan_after(*setup.earlier, parsed, options)
-                                     : sql::make_plan(std::move(parsed), options));
+  const auto make_plan = [&] {
+    return setup.earlier ? sql::make_plan_after(*setup.earlier, parsed, options)
+                         : sql::make_plan(parsed, options);
+  };
+  PESSOA_TRY(out.plan, make_plan());
   for (const auto& source : out.plan->sources)
     out.topics.push_back(topics.at(source.topic));
+  if (!options.samples) return out;
+  PESSOA_TRY(auto added, take_samples(cluster, out));
+  if (added.empty()) return out;
+  options.samples->merge(added);
+  PESSOA_TRY(out.plan, make_plan());
   return out;
 }
 

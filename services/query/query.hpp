@@ -23,7 +23,9 @@ struct query_setup {
   std::optional<sql::earlier_run> earlier = {}; // of an INSERT
   // Waits after an outage of the registry, and returns whether to try again. Empty: an outage is an error.
   std::function<bool(const client::error&)> on_registry_outage = {};
-  std::optional<uint64_t> rows_max = {};            // of a query that ends, as a further LIMIT
+  std::optional<uint64_t> rows_max = {}; // of a query that ends, as a further LIMIT
+  // Of a continuous query: those that it has stored. The plan has these, and new ones for its other fields.
+  std::optional<sql::field_samples> samples = {};
   bool is_view = false, copies_stored_keys = false; // see sql::plan_options
 };
 

@@ -86,6 +86,12 @@ std::function<bool(const client::received&)> sql_topology::gate_of(size_t source
       reader.watch_version(record);
       return !has_schemas || has_schemas(record);
     };
+  if (plan_.sources[source].awaits_sample)
+    gate = [this, next = gate](const client::received& record) {
+      if (!on_first_record_ || !record.value) return !next || next(record);
+      on_first_record_();
+      return false;
+    };
   if (tables_ == nullptr) return gate;
   return [tables = tables_, next = std::move(gate)](const client::received& record) {
     return tables->admits(record) && (!next || next(record));

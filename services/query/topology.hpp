@@ -30,6 +30,8 @@ public:
   // `sources` gets another description.
   void tag_descriptions(const std::vector<client::topic_info>& sources, const std::string& target,
                         const std::set<std::string>& read_columns);
+  // An input that awaits its sample is held back, and its first record calls this.
+  void on_first_record(std::function<void()> call) { on_first_record_ = std::move(call); }
   std::vector<std::string> take_warnings(bool at_end);
 
   // On its way to a repartition or to the target. No value is a tombstone.
@@ -106,6 +108,7 @@ private:
   std::vector<sql::row_reader> readers_; // of the sources that are inputs of the application
   sql::row_mapper mapper_;
   sql::source_row row_; // the last that was read
+  std::function<void()> on_first_record_;
   streams::topology app_;
   std::chrono::milliseconds grace_;
   sql::row_reader trial_reader_; // for records at the gate, which the first source's warnings must not count

@@ -14,7 +14,6 @@ pessoa_library(pessoa_sql
     evaluator/time_functions.cpp
     execution/group.cpp
     evaluator/sort_keys.cpp
-    execution/key_watch.cpp
     planner/bind_sources.cpp
     planner/bind_subqueries.cpp
     planner/binder.cpp
@@ -84,12 +83,11 @@ pessoa_library(pessoa_sql
     evaluator/time_format.cpp
     evaluator/time_printing.cpp
     evaluator/time_reading.cpp
-    execution/code_watch.cpp
     values/other_dates.cpp
     evaluator/described_members.cpp
     evaluator/integer_division.cpp
+    execution/field_checks.cpp
     execution/member_defaults.cpp
-    execution/misfit_count.cpp
     planner/described_fields.cpp
     planner/type_record.cpp
     values/cell_type.cpp
@@ -97,6 +95,7 @@ pessoa_library(pessoa_sql
     values/calendar.cpp
     evaluator/typed_operations.cpp
     evaluator/array_cells.cpp
+    planner/settled_types.cpp
     planner/subscripts.cpp
     evaluator/composites.cpp
     evaluator/mixed_types.cpp

@@ -105,6 +105,10 @@ view_cache::view_cache(client::cluster_access& cluster, const view_setup& setup,
 
 bool view_cache::add(size_t input, const client::received& record) {
   if (!decoding_.is_ready(record)) return false;
+  const auto awaits_sample = [this](size_t source) { return query_.plan->sources[source].awaits_sample; };
+  if (record.value && std::ranges::any_of(sources_[input], awaits_sample))
+    throw sql::query_failure{
+        outdated(joined("the first records of ", record.topic, " settle the types of its fields"))};
   for (const auto source : sources_[input])
     view_.scan(source).add(record);
   return true;
@@ -154,8 +158,6 @@ result<void> view_cache::end_step() {
   time_micros_ = std::max(time_micros_, cluster_.core()->wall().value() * 1000);
   PESSOA_ASSERT(next_change_.empty());
   view_.step(time_micros_, std::bind_front(&view_cache::add_change, this));
-  for (size_t source = 0; source < plan.sources.size(); ++source)
-    std::ranges::for_each(view_.scan(source).reader().take_warnings(true), setup_.warn);
   if (const auto notice = plan.zone.take_notice(plan.wording)) setup_.say(*notice);
   return {};
 }

@@ -51,6 +51,11 @@ result<bool> view_driver::advance() {
   }
 }
 
+std::string view_driver::types() const {
+  const std::scoped_lock lock{types_mutex_};
+  return types_;
+}
+
 void view_driver::drop_cache() {
   formerly_read_ = records_read();
   step_.reset();
@@ -61,6 +66,10 @@ result<bool> view_driver::work_on_step() {
   if (!cache_) {
     PESSOA_TRY(auto planned, setup_.plan());
     PESSOA_CHECK(check_inputs(planned));
+    {
+      const std::scoped_lock lock{types_mutex_};
+      types_ = sql::type_record{.samples = planned.plan->samples}.encode();
+    }
     cache_ = std::make_unique<view_cache>(cluster_, setup_, std::move(planned));
     needs_whole_step_ = true;
   }

@@ -3,6 +3,8 @@
 
 #include "services/view/view_cache.hpp"
 
+#include <mutex>
+
 namespace pessoa::view {
 
 class view_driver {
@@ -30,6 +32,8 @@ public:
 
   // Null before the first advance(), and after an error.
   [[nodiscard]] view_cache* cache() { return cache_.get(); }
+  // Those of its latest plan, as a topology's record has them. Any thread may call it.
+  [[nodiscard]] std::string types() const;
   // By all its caches.
   [[nodiscard]] uint64_t records_read() const {
     return formerly_read_ + (cache_ ? cache_->reader().records_read() : 0);
@@ -50,6 +54,8 @@ private:
   bool needs_whole_step_ = true;
   int64_t earliest_micros_ = 0;
   uint64_t formerly_read_ = 0;
+  mutable std::mutex types_mutex_;
+  std::string types_;
   std::optional<instant> explain_at_; // while a step waits for a cut
 };
 

@@ -28,8 +28,8 @@ bool ends_worker(const client::error& why) {
 
 class view_reports final : public connect::worker_reports, streams::watched_task {
 public:
-  view_reports(const stored_view& view, connect::context& worker)
-      : view_(view), worker_(worker), cluster_(worker.cluster),
+  view_reports(const stored_view& view, const std::shared_ptr<view_driver>& driver, connect::context& worker)
+      : view_(view), driver_(driver), worker_(worker), cluster_(worker.cluster),
         reporter_(cluster_, worker.group, view.name, describe_statement(view),
                   {.replicas = view.output.replicas, .log = worker.options.log}) {
     reporter_.findings().tasks[streams::view_name] = this;
@@ -59,7 +59,8 @@ public:
       auto& causes = reporter_.findings().latest_causes;
       causes.row = causes.result = latest.substr(latest.find(": ") + 2);
     }
-    if (has_task && progress.status.state == "running" && !tidying_) tidying_.emplace(drop_former_offsets());
+    if (has_task && progress.status.state == "running" && !tidying_) tidying_.emplace(keep_records());
+    if (!has_task) tidying_.reset();
     if (tidying_) tidying_->poll();
     reporter_.poll();
     return stall_ && ends_worker(*stall_) ? *stall_ : result<void>{};
@@ -86,14 +87,29 @@ private:
                      streams::open_topology(cluster_, view_.name, view_.output.replicas, recorded));
     if (!recorded.stages.empty() && !recorded.is_view())
       PESSOA_AWAIT_CHECK(adopt_query(worker_, view_, recorded));
-    streams::topology_record wanted{.statement = view_.recorded_statement};
+    streams::topology_record wanted{.statement = view_.recorded_statement, .types = driver_->types()};
     wanted.names[streams::view_name] = {streams::view_definition, 1, {}};
     wanted.stages.push_back({view_.inputs, {view_.output.name}});
     PESSOA_AWAIT_CHECK(worker_.writer.write(home.info.name, recorded.changes_to(wanted)));
+    recorded_types_ = wanted.types;
     co_return home;
   }
 
-  // Those of an earlier statement's inputs would count as lag, and keep their tombstones. The next task tries again.
+  // While this worker has the task. A topic's first records may settle further types.
+  routine<void> keep_records() {
+    for (bool has_former_offsets = true;;) {
+      if (has_former_offsets) {
+        PESSOA_AWAIT(const auto dropped, drop_former_offsets());
+        has_former_offsets = !dropped && !client::is_permanent(dropped.error());
+      }
+      if (driver_->types() != recorded_types_) {
+        PESSOA_AWAIT([[maybe_unused]] const auto recorded, record_topology());
+      }
+      PESSOA_AWAIT_CHECK(cluster_.sleep(preparation_pause));
+    }
+  }
+
+  // Those of an earlier statement's inputs would count as lag, and keep their tombstones.
   routine<void> drop_former_offsets() {
     PESSOA_AWAIT_TRY(const auto group, streams::look_at_group(cluster_, view_.name));
     std::set<std::string> topics;
@@ -112,6 +128,8 @@ private:
   }
 
   stored_view view_;
+  std::shared_ptr<view_driver> driver_; // only for its types
+  std::string recorded_types_;
   connect::context& worker_;
   client::cluster_access& cluster_;
   streams::reporter reporter_;
@@ -125,8 +143,9 @@ private:
 } // namespace
 
 std::unique_ptr<connect::worker_reports> make_view_reports(const stored_view& view,
+                                                           const std::shared_ptr<view_driver>& driver,
                                                            connect::context& worker) {
-  return std::make_unique<view_reports>(view, worker);
+  return std::make_unique<view_reports>(view, driver, worker);
 }
 
 } // namespace pessoa::view

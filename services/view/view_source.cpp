@@ -183,7 +183,7 @@ connect::definition define_view(const stored_view& view, const std::shared_ptr<v
       .make_source = [view, driver] { return std::make_unique<view_source>(view, driver); },
       .on_bad_record = view.on_bad_row,
       .replicas = view.output.replicas};
-  out.make_reports = std::bind_front(make_view_reports, view);
+  out.make_reports = std::bind_front(make_view_reports, view, driver);
   out.stand_by = [driver]() -> result<bool> {
     if (auto* cache = driver->cache()) cache->drop_changes();
     const auto stepped = driver->advance();

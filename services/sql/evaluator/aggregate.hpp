@@ -45,8 +45,6 @@ public:
   [[nodiscard]] std::shared_ptr<const types::data_type> described() const {
     return passes_value_on() ? argument_.described : joined_type_;
   }
-  // Of count(DISTINCT x) and its like; null for the others.
-  [[nodiscard]] const expression* distinct_argument() const { return is_distinct_ ? &argument_ : nullptr; }
   // Of the result; see integer_division.hpp.
   [[nodiscard]] int32_t integer_bits() const { return integer_bits_; }
 

@@ -29,11 +29,9 @@ struct member_use {
   bool is_matched = false;                      // it is a key, or is tested for equality with a member
   std::set<std::string, std::less<>> constants; // the strings with which it is tested for equality
   std::set<std::string, std::less<>> codes; // of those, the numbers in another spelling than JSON's, as '007'
-  std::set<std::string, std::less<>>
-      numbers;                  // the numbers with which it is tested for equality, without a cast
-  bool is_read_as_json = false; // it stands before -> or ->>
-  bool is_ordered = false;      // it is sorted or compared by size, without a cast
-  bool is_sorted = false;       // the same, but not only with plain text
+  bool is_read_as_json = false;             // it stands before -> or ->>
+  bool is_ordered = false;                  // it is sorted or compared by size, without a cast
+  bool is_sorted = false;                   // the same, but not only with plain text
   std::set<std::string, std::less<>> bounds; // the plain text with which it is compared by size
   // Of those, the ones in x >= b or x < b, and the ones in x <= b or x > b.
   std::set<std::string, std::less<>> range_starts, range_ends;

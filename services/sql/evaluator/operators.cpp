@@ -63,10 +63,6 @@ public:
       return;
     }
     if (to_type_.to == type::member && !orders_) note_equality(left);
-    if (to_type_.to == type::numeric && !orders_) {
-      note_number(left, right);
-      note_number(right, left);
-    }
     if (!is_typed(to_type_.to) && orders_) note_ordering(left, tested);
   }
 
@@ -107,13 +103,6 @@ private:
     } else if (left.of == right_.of) {
       link_members(left, right_);
     }
-  }
-
-  static void note_number(const expression& member, const expression& number) {
-    if (member.of != type::member || !number.is_constant) return;
-    if (const auto constant = number.evaluate({}); !is_null(constant))
-      for (const auto& each : member.members)
-        each->numbers.insert(to_text(normalized(constant)));
   }
 
   void note_ordering(const expression& left, relation tested) const {

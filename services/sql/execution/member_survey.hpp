@@ -24,13 +24,12 @@ public:
   void finish();
 
   // These tell of the records so far.
-  [[nodiscard]] member_content content_of(const field& member) const;
-  [[nodiscard]] bool has_found(size_t slot) const { return reader_.has_found(slot); }
-  // Of a matched member's numbers in text, also in replaced rows: at most two of the lengths that their fractions have.
-  [[nodiscard]] const std::set<size_t>& scales_of(size_t slot) const { return scales_[slot]; }
+  [[nodiscard]] field_sample sample_of(const field& member) const;
+  [[nodiscard]] std::vector<std::string> star_members() const;
+  [[nodiscard]] const row_reader& reader() const { return reader_; }
 
 private:
-  // For each column, its member_content as a byte.
+  // For each column, a byte with the bits of what it has held.
   using contents = std::string;
   struct latest_row {
     int64_t timestamp_ms = 0;
@@ -48,7 +47,6 @@ private:
   std::map<std::string, size_t> star_columns_;  // they follow those of the fields
   std::unordered_map<size_t, latest_row> rows_; // by the hash of the key
   contents totals_;
-  std::vector<std::set<size_t>> scales_; // by slot
 };
 
 } // namespace pessoa::sql

@@ -117,10 +117,10 @@ std::string list_conversions(std::string text, const types::form_survey& survey,
 
 } // namespace
 
-order_watch::order_watch(const plan& of, size_t source)
-    : plan_(of), source_(of.sources[source]), follows_rows_(of.ends && source_.is_table) {
+order_watch::order_watch(const plan& of, size_t source, bool is_sample)
+    : plan_(of), source_(of.sources[source]), follows_rows_(source_.is_table) {
   for (size_t slot = 0; slot < source_.fields.size(); ++slot)
-    if (source_.fields[slot].use.is_ordered) members_.push_back({slot});
+    if (is_sample && source_.fields[slot].use.is_ordered) members_.push_back({slot});
 }
 
 void order_watch::add(const std::optional<std::string_view>& key, const values& columns) {
@@ -189,25 +189,12 @@ std::string order_watch::describe_remedy(const watched_member& member, const typ
                 form.has_short_years() ? joined("; ", types::short_years_note) : "", keeps_bytes);
 }
 
-std::vector<std::string> order_watch::take_warnings(bool at_end) {
-  std::vector<std::string> out;
-  if (plan_.ends && !at_end) return out;
-  const order_watch* const alone[] = {this};
-  for (auto& member : members_) {
-    const auto form = member.has_warned ? std::nullopt : find_misordered(member, alone);
-    if (!form || (plan_.ends && form->is == types::local_form::likelihood::certain)) continue;
-    member.has_warned = true;
-    out.push_back(describe_fault(member, *form) + "; " + describe_remedy(member, *form));
-  }
-  return out;
-}
-
 void order_watch::check(std::span<const order_watch* const> watches) {
   std::string faults, remedies;
   for (const auto* watch : watches)
     for (const auto& member : watch->members_)
       if (const auto form = watch->find_misordered(member, watches);
-          form && form->is == types::local_form::likelihood::certain) {
+          form && form->is != types::local_form::likelihood::possible) {
         faults += (faults.empty() ? "" : "; ") + watch->describe_fault(member, *form);
         remedies += (remedies.empty() ? "" : ". Also ") + watch->describe_remedy(member, *form);
       }

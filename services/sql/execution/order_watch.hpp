@@ -1,7 +1,6 @@
 // Notices that a query orders dates or amounts in a local form, such as 9/9/2026 or $9.75, by their bytes.
 //
-// It looks at the members that the statement orders without a cast, in all records that it reads. A query that ends then
-// fails. A continuous one only warns, as does any query over text that could also be versions or codes.
+// It looks at the members that the statement orders without a cast, in the records that settle their types.
 #pragma once
 
 #include "services/sql/planner/plan.hpp"
@@ -15,27 +14,24 @@ namespace pessoa::sql {
 
 class order_watch {
 public:
-  // `of` outlives it.
-  order_watch(const plan& of, size_t source);
+  // `of` outlives it. Without `is_sample` it looks at nothing.
+  order_watch(const plan& of, size_t source, bool is_sample);
 
   void add(const std::optional<std::string_view>& key, const values& columns);
   // A table's row is deleted, or is about to be replaced.
   void remove(std::string_view key);
 
-  // One for each member, once.
-  std::vector<std::string> take_warnings(bool at_end);
-  // For a query that ends, with the watches of the sources that it has read. Throws query_failure.
+  // With the watches of the sources that were read. Throws query_failure.
   static void check(std::span<const order_watch* const> watches);
 
 private:
   struct watched_member {
     size_t slot = 0;
     types::form_survey survey = {};
-    // Of a table in a query that ends: the hashes of the keys whose latest value has a local form.
+    // Of a table: the hashes of the keys whose latest value has a local form.
     std::unordered_set<size_t> local_rows = {};
     // The first date of each shape, on which a conversion is tried before it is advised.
     std::map<std::string, std::string> samples = {};
-    bool has_warned = false;
   };
 
   [[nodiscard]] std::optional<types::local_form>

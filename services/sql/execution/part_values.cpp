@@ -29,8 +29,7 @@ void add_parts(const value& holder, const path_step& step, values& out) {
 
 bool is_always_judged(const field& part) {
   const auto& use = part.use;
-  return part.described != nullptr || use.is_matched || use.is_ordered || !use.numbers.empty()
-         || !use.constants.empty();
+  return part.described != nullptr || use.is_matched || use.is_ordered || !use.constants.empty();
 }
 
 } // namespace

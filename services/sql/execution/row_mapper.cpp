@@ -1,6 +1,5 @@
 #include "services/sql/execution/row_mapper.hpp"
 
-#include "services/sql/evaluator/described_members.hpp"
 #include "services/sql/execution/group.hpp"
 #include "services/sql/execution/result_row.hpp"
 #include "services/sql/values/comparison.hpp"
@@ -52,20 +51,10 @@ void row_mapper::map(const source_row& first, const item_sink& add) {
   naming_records([&] { join_from(1, add); });
 }
 
-void row_mapper::watch_keys(const values& item) {
-  const auto& keys = plan_.grouping->keys;
-  spellings_.resize(keys.size());
-  for (size_t i = 0; i < keys.size() && !has_warned_; ++i)
-    if (family_of(keys[i]) == type_family::none)
-      has_warned_ = (warning_ = spellings_[i].check(item[i])).has_value();
-}
-
 void row_mapper::join_from(size_t source, const item_sink& add) {
   if (source >= plan_.sources.size()) {
-    if (!all_hold(plan_.where, row_)) return;
-    auto item = make_item(plan_, row_);
-    if (plan_.grouping && !has_warned_) watch_keys(item);
-    return add(std::move(item));
+    if (all_hold(plan_.where, row_)) add(make_item(plan_, row_));
+    return;
   }
   const auto& joined = plan_.sources[source];
   bool has_match = false;
@@ -100,7 +89,6 @@ void row_mapper::map_pair(const source_row& first, const source_row* second, con
 
 std::vector<std::string> row_mapper::take_warnings(bool at_end) {
   std::vector<std::string> out;
-  if (warning_) out.push_back(*std::exchange(warning_, std::nullopt));
   if (!at_end) return out;
   for (size_t i = 0; i < plan_.sources.size(); ++i)
     if (plan_.sources[i].guesses_probe && (probed_ & ~settled_ & 1U << i) != 0)

@@ -1,7 +1,6 @@
 // Takes a row of the first source through the joins and WHERE. It serves the plans without a tree.
 #pragma once
 
-#include "services/sql/execution/key_watch.hpp"
 #include "services/sql/execution/row_table.hpp"
 
 #include <utility>
@@ -35,11 +34,10 @@ public:
   [[nodiscard]] bool matches(const source_row& first, const source_row& second);
   void map_pair(const source_row& first, const source_row* second, const item_sink& add);
 
-  // Once, when keys that are equal by = may have formed different groups, and with `at_end` if USING has found no member.
+  // Once, with `at_end`, if USING has found no member.
   std::vector<std::string> take_warnings(bool at_end);
 
 private:
-  void watch_keys(const values& item);
   void join_from(size_t source, const item_sink& add);
   void place(size_t source, const source_row* at);
   template <class Work>
@@ -50,11 +48,8 @@ private:
   row row_{};
   std::array<std::optional<record_origin>, sources_max> origins_;
   std::optional<size_t> unmatched_source_;
-  std::vector<key_watch> spellings_; // of the keys
   uint32_t probed_ = 0,
            settled_ = 0; // a bit for each source; settled by a key that is not NULL, or by a warning
-  bool has_warned_ = false;
-  std::optional<std::string> warning_;
 };
 
 } // namespace pessoa::sql

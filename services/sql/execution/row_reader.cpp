@@ -113,15 +113,17 @@ std::string describe(const std::string& topic, record_origin of) {
   return joined("topic ", topic, ", partition ", of.partition, ", offset ", of.offset);
 }
 
-row_reader::row_reader(const plan& of, size_t source, part_decoder decode, content_finder find_content)
+row_reader::row_reader(const plan& of, size_t source, part_decoder decode, content_finder find_content,
+                       bool is_sample)
     : source_(of.sources[source]), index_(place_in_row(source)), wording_(of.wording),
       decode_(std::move(decode)), found_(source_.fields.size()), was_absent_(source_.fields.size()),
       looks_ahead_(find_content != nullptr), refuses_repeats_(!source_.is_table && !of.only_lists),
-      refuses_unknown_names_(of.tree != nullptr), empty_cells_(source_, find_content),
-      spellings_(of, source, std::move(find_content)), order_(of, source), misfits_(of, source),
-      similar_(source_.fields.size()), hidden_members_(source_.hidden_members),
+      refuses_unknown_names_(of.tree || of.samples), empty_cells_(source_, find_content),
+      spellings_(of, source, find_content),
+      checks_(source_, std::move(find_content), is_sample || looks_ahead_),
+      order_(of, source, is_sample || looks_ahead_), similar_(source_.fields.size()),
       versions_(make_version_watch(of, source_)) {
-  for (const auto& name : hidden_members_)
+  for (const auto& name : source_.hidden_members)
     in_value_.add({path_step{name}}, std::nullopt);
   for (size_t slot = 0; slot < source_.fields.size(); ++slot) {
     const auto& each = source_.fields[slot];
@@ -169,11 +171,11 @@ void row_reader::read_columns(const client::received& record, source_row& out, b
 bool row_reader::read(const client::received& record, source_row& out) {
   read_columns(record, out, !looks_ahead_);
   empty_cells_.replace(out.columns);
-  misfits_.add(record, out.columns);
+  if (!source_.hidden_members.empty()) check_hidden_members();
   if (record.key) order_.remove(*record.key);
   const auto judge = [&](values& columns) {
     order_.add(record.key, columns);
-    codes_.watch(columns);
+    checks_.check(columns);
     spellings_.respell(columns);
   };
   judge(out.columns);
@@ -246,64 +248,40 @@ named_values row_reader::first_members() const {
 
 bool row_reader::is_former_column(size_t slot) const { return found_[slot] && was_absent_[slot]; }
 
-void row_reader::warn_of_former_columns(std::vector<std::string>& out) {
-  std::erase_if(undescribed_slots_, [&](size_t slot) {
-    if (!is_former_column(slot)) return false;
-    const auto& name = source_.fields[slot].name;
-    const auto new_name = similar_[slot].empty() ? "NEW_NAME" : similar_[slot];
-    out.push_back(joined(
-        name, " is no column of topic ", source_.topic,
-        ", and only some of its records have it, so it is NULL in the others; if it was renamed, write ",
-        source_.is_table ? new_name : joined("coalesce(", new_name, ", ", name, ")"), " (",
-        command_for("topic columns", source_.topic), " lists them)"));
-    return true;
-  });
+void row_reader::check_hidden_members() const {
+  for (const auto& name : source_.hidden_members)
+    if (in_value_.has_met(name))
+      throw query_failure{
+          ec::invalid_argument,
+          joined(describe(name), " in GROUP BY is both an alias in the select list and a member of ",
+                 source_.topic),
+          "to group by the alias, write its position; to group by the member, choose another alias"};
 }
 
 std::vector<misspelling> row_reader::misspellings() const {
   std::vector<misspelling> out;
-  for (size_t slot = 0; slot < found_.size(); ++slot)
-    if (const auto& each = source_.fields[slot];
-        is_former_column(slot)
-            ? source_.is_table && find_meant_path(source_, each).has_value()
+  for (size_t slot = 0; slot < found_.size(); ++slot) {
+    const auto& each = source_.fields[slot];
+    const bool is_described = find_meant_path(source_, each).has_value();
+    if (is_former_column(slot)
+            ? refuses_unknown_names_ || (source_.is_table && is_described)
             : !found_[slot] && (!similar_[slot].empty() || is_unknown(slot)) && !is_absence_expected(slot))
-      out.push_back({slot, spell_member(each.from, each.path), similar_[slot],
-                     find_meant_path(source_, each).has_value(), list_other_names(slot)});
+      out.push_back({slot, spell_member(each.from, each.path), similar_[slot], is_former_column(slot),
+                     is_described, list_other_names(slot)});
+  }
   return out;
 }
 
 std::vector<std::string> row_reader::take_warnings(bool at_end) {
-  auto out = empty_cells_.take_warnings();
-  warn_of_former_columns(out);
+  std::vector<std::string> out;
   if (auto warning = std::exchange(version_warning_, std::nullopt)) out.push_back(std::move(*warning));
-  if (auto warning = misfits_.take_warning(at_end)) out.push_back(std::move(*warning));
-  for (auto& each : spellings_.take_warnings(at_end))
-    out.push_back(std::move(each));
-  for (auto& each : codes_.take_warnings(at_end))
-    out.push_back(std::move(each));
-  for (auto& each : order_.take_warnings(at_end))
-    out.push_back(std::move(each));
-  std::erase_if(hidden_members_, [&](const std::string& name) {
-    if (!in_value_.has_met(name)) return false;
-    out.push_back(joined("GROUP BY takes ", describe(name),
-                         " for the alias in the select list, but records of ", source_.topic,
-                         " have a member of that name too; to group by the member, choose another alias"));
-    return true;
-  });
-  if (has_warned_ || records_ < (at_end ? 1 : sampled_records)) return out;
+  if (refuses_unknown_names_ || has_warned_ || records_ < (at_end ? 1 : sampled_records)) return out;
   has_warned_ = true;
   const auto& found = records_ < sampled_records ? found_ : found_in_sample_;
   const auto count = std::min(records_, sampled_records);
   const auto members = first_members();
-  for (const auto& [name, member] : members)
-    if (source_.qualifiers.contains(name) && std::holds_alternative<json_tree>(member)) {
-      const auto text = to_sql({{name}});
-      out.push_back(joined(text, " stands for the topic ", source_.topic,
-                           ", whose records also have a member of that name; write ", text, ".", text,
-                           ".x to reach into that, or choose another alias"));
-    }
   for (size_t slot = 0; slot < found.size(); ++slot)
-    if (!found[slot] && !source_.fields[slot].is_guess && (!is_unknown(slot) || is_absence_expected(slot)))
+    if (!found[slot] && !source_.fields[slot].is_guess)
       out.push_back(
           joined(source_.fields[slot].name, " is NULL so far: the first ", count,
                  count == 1 ? " record of " : " records of ", source_.topic, count == 1 ? " has" : " have",

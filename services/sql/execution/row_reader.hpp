@@ -3,11 +3,10 @@
 
 #include "pessoa/record.hpp"
 #include "services/sql/evaluator/json_paths.hpp"
-#include "services/sql/execution/code_watch.hpp"
 #include "services/sql/execution/empty_cells.hpp"
+#include "services/sql/execution/field_checks.hpp"
 #include "services/sql/execution/member_defaults.hpp"
 #include "services/sql/execution/member_spellings.hpp"
-#include "services/sql/execution/misfit_count.hpp"
 #include "services/sql/execution/order_watch.hpp"
 #include "services/sql/execution/part_values.hpp"
 #include "services/sql/execution/version_watch.hpp"
@@ -30,10 +29,11 @@ struct source_row {
 // The text of a key or a value, valid until that part is decoded again. Throws data_error or query_failure.
 using part_decoder = std::function<std::string_view(bool is_key, std::string_view bytes)>;
 
-// A member that no record has had so far. Without a plan tree, a record or a closed description must have a similar name.
+// A member that no record has had so far. For a connector or a condition, a record or a closed description must have a similar name.
 struct misspelling {
   size_t slot;
   std::string written, found; // without a qualifier; the latter is empty if no name is similar
+  bool is_dropped = false;    // only some records have it, and the description does not
   bool is_described = false;  // the similar name is from the topic's description
   std::string others = {};    // for a message: the names that there are
 };
@@ -41,7 +41,9 @@ struct misspelling {
 class row_reader {
 public:
   // `of` outlives it. `decode`, if there is one, gets only the parts that the query uses.
-  row_reader(const plan& of, size_t source, part_decoder decode = {}, content_finder find_content = {});
+  // With `find_content` or `is_sample`, its records settle the types, and check_forms() follows them.
+  row_reader(const plan& of, size_t source, part_decoder decode = {}, content_finder find_content = {},
+             bool is_sample = false);
 
   // False if the row fails the source's filter. Throws data_error. Requires: the record has a value.
   bool read(const client::received& record, source_row& out);
@@ -57,19 +59,17 @@ public:
   [[nodiscard]] bool watches_versions() const { return versions_.has_value(); }
   void watch_version(const client::received& record);
 
-  void note_deleted_row(std::string_view key) {
-    order_.remove(key);
-    misfits_.remove(key);
-  }
+  void note_deleted_row(std::string_view key) { order_.remove(key); }
   [[nodiscard]] const order_watch& order() const { return order_; }
 
-  // One for each member that the first 1,000 records lack. With `at_end` fewer records suffice. They are given once.
+  // Where no sample has checked the names: one for each member that the first 1,000 records lack. With `at_end` fewer records
+  // suffice. They are given once.
   std::vector<std::string> take_warnings(bool at_end);
   [[nodiscard]] bool has_found(size_t slot) const { return found_[slot]; }
   // Without those that the statement tests for NULL, or names in both spellings.
   [[nodiscard]] std::vector<misspelling> misspellings() const;
-  // For a query that ends, after the source's last record. Throws query_failure.
-  void check_forms() const { spellings_.check_forms(); }
+  // Throws query_failure.
+  void check_forms() const { checks_.finish(); }
 
 private:
   void read_columns(const client::received& record, source_row& out, bool wants_all_parts);
@@ -82,7 +82,7 @@ private:
   [[nodiscard]] std::string list_other_names(size_t slot) const;
   // Only some records have it, and the description does not: it may have been renamed.
   [[nodiscard]] bool is_former_column(size_t slot) const;
-  void warn_of_former_columns(std::vector<std::string>& out);
+  void check_hidden_members() const;
 
   const source_plan& source_;
   size_t index_;
@@ -93,8 +93,8 @@ private:
   std::vector<size_t> metadata_slots_;
   std::vector<size_t> json_slots_; // of the members before an arrow
   std::vector<bool> found_, found_in_sample_;
-  std::vector<size_t> undescribed_slots_; // without a warning so far
-  std::vector<bool> was_absent_;          // by slot, for those
+  std::vector<size_t> undescribed_slots_;
+  std::vector<bool> was_absent_; // by slot, for those
   size_t records_ = 0;
   std::string first_value_; // for the names that it has
   bool has_warned_ = false;
@@ -102,13 +102,11 @@ private:
   bool refuses_repeats_, refuses_unknown_names_;
   empty_cells empty_cells_;
   member_spellings spellings_;
-  code_watch codes_{source_};
+  field_checks checks_;
   order_watch order_;
   member_defaults defaults_{source_};
   part_values parts_{source_};
-  misfit_count misfits_;
-  std::vector<std::string> similar_;        // by slot; empty: none
-  std::vector<std::string> hidden_members_; // without a warning so far
+  std::vector<std::string> similar_; // by slot; empty: none
   std::optional<version_watch> versions_;
   std::optional<std::string> version_warning_;
 };

@@ -1,6 +1,5 @@
 #include "services/sql/operators/grouping.hpp"
 
-#include "services/sql/evaluator/described_members.hpp"
 #include "services/sql/evaluator/text_functions.hpp"
 #include "services/types/time_text.hpp"
 
@@ -11,24 +10,7 @@ grouping_operator::grouping_operator(const operator_plan& node, const aggregate_
       memory_(of.is_distinct
                   ? state.memory.open("the rows of DISTINCT", "select fewer columns, filter with WHERE")
                   : state.memory.open("the groups and their aggregates",
-                                      "group or count by fewer distinct values, filter with WHERE")) {
-  const auto watch = [this](const expression* key) {
-    if (key != nullptr && key->of == type::member && family_of(*key) == type_family::none)
-      watches_.emplace_back(key, key_watch{});
-  };
-  for (const auto& each : of.keys)
-    watch(each.is_exact ? nullptr : &each.value);
-  for (const auto& each : of.totals)
-    watch(each.of.distinct_argument());
-}
-
-void grouping_operator::watch_keys() {
-  for (auto& [key, watch] : watches_)
-    if (const auto warning = watch.check(key->evaluate(state_.in))) {
-      state_.hooks.warn(*warning);
-      return watches_.clear();
-    }
-}
+                                      "group or count by fewer distinct values, filter with WHERE")) {}
 
 void grouping_operator::take(size_t, int64_t weight) {
   int64_t time_ms = 0;
@@ -43,11 +25,6 @@ void grouping_operator::take(size_t, int64_t weight) {
       time_ms = types::floor_div(event_time(plan_.window->time, state_.in), types::micros_per_ms);
   });
   if (!is_computed) return;
-  try {
-    watch_keys();
-  } catch (
-      const data_error&) { // NOLINT(bugprone-empty-catch): the FILTER of its aggregate has left the value out
-  }
   if (!plan_.window || plan_.window->is_session) return add(key_, {time_ms, time_ms}, weight);
   const auto add_to = [&](window_bounds window) {
     state_.hooks.on_work();

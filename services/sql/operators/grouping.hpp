@@ -6,7 +6,6 @@
 #pragma once
 
 #include "services/sql/execution/group.hpp"
-#include "services/sql/execution/key_watch.hpp"
 #include "services/sql/operators/row_operator.hpp"
 
 namespace pessoa::sql {
@@ -32,9 +31,7 @@ protected:
 private:
   void take(size_t input, int64_t weight) final;
   [[nodiscard]] bool wants_input(size_t) const override { return true; }
-  void watch_keys();
 
-  std::vector<std::pair<const expression*, key_watch>> watches_; // until one has warned
   std::string key_, window_key_;
 };
 

@@ -100,10 +100,12 @@ void group_scope::add_key(const syntax& key) {
   for (const auto& item : statement_.select)
     if (item.alias == out_.key_names.back() && to_text(item.value) != out_.key_texts.back()
         && !is_merged_into(item.value, key) && !is_merged_into(key, item.value))
-      plan_.warnings.push_back(
+      throw refusal{
+          item.value.position,
           joined("the result ", *item.alias,
-                 " differs from the GROUP BY key of that name, so a sink cannot find "
-                 "the row that a tombstone deletes; group by the result's expression, or rename the result"));
+                 " differs from the GROUP BY key of that name, so a sink could not find the row that a "
+                 "tombstone deletes"),
+          "rename the result, or group by its expression"};
 }
 
 std::optional<expression> group_scope::resolve(const syntax& node) {

@@ -9,7 +9,6 @@
 #include "schema/remedy_wording.hpp"
 #include "services/sql/evaluator/aggregate.hpp"
 
-#include <atomic>
 #include <map>
 
 namespace pessoa::sql {
@@ -18,6 +17,17 @@ using descriptions_by_topic = std::map<std::string, std::shared_ptr<const types:
 
 // The meaning of empty text in a member. Among linked_parts, an earlier one outweighs a later one.
 enum class empty_text : uint8_t { text, null, by_other_values };
+
+// The values of a member, apart from NULL and empty text. A later one outweighs an earlier one.
+enum class member_content : uint8_t { nothing, numbers_or_times, other };
+
+// What the records say about a member. It settles the type of one without a description; see settled_types.hpp.
+struct field_sample {
+  member_content content = member_content::nothing;
+  bool has_empty_text = false;
+  bool has_fraction = false; // in a number that is text
+};
+using field_samples = std::map<std::string, field_sample>; // by sample_name()
 
 // A record's key before it is decoded. Only the planner can spell this name.
 inline constexpr const char* stored_key_name = ",stored key";
@@ -46,6 +56,8 @@ struct field {
   member_use use = {};
   // Within the source's description, also if the query does not compute by it. Null if that has no such column.
   const types::described_column* described = nullptr;
+  std::optional<field_sample> sample = {}; // of a continuous query
+  bool takes_only_values = false;          // by that, other text than numbers and times does not fit
   // -- of a part that expressions take from another field, and that is here only for the reader; see part_values.hpp ---
   std::optional<size_t> holder = {}; // the slot of that field, whose path lacks the last step
   std::string written = {};          // as the statement can name it, if that is not its path
@@ -72,6 +84,9 @@ struct source_plan {
   bool uses_description = false;                                     // its types and defaults decide results
   std::optional<std::string> only_key = {}; // the filter passes no record whose _key has other bytes
   bool may_end_early = false;               // a LIMIT can be reached before its end
+  // -- of a continuous query ---
+  std::set<std::string> value_members = {}; // of its star: those whose empty text is NULL
+  bool awaits_sample = false;               // it needs another plan as soon as the topic has a record
   // -- without a tree, of all but the first ---
   bool is_left_join = false;
   expressions keys = {}, probe_keys = {}; // equal in pairs; the latter are of earlier sources
@@ -125,16 +140,14 @@ struct output_column {
   bool is_star = false;
 };
 
-// Members that a query matches with each other. The one run of a query that ends decides how.
+// Members that a query matches with each other. Their types decide how.
 struct linked_members {
   std::shared_ptr<member_use> root;
   std::vector<field_place> places;
-  // The kinds of text that their readers have met, on any thread. See member_spellings.
-  std::shared_ptr<std::atomic<int>> kinds = std::make_shared<std::atomic<int>>();
 };
 
-// Parts of members whose values one expression gives. If their other values make their empty text NULL, the one run of a query
-// that ends notes that in their uses.
+// Parts of members whose values one expression gives. If their other values make their empty text NULL, their uses
+// say so.
 struct linked_parts {
   std::vector<field_place> places;
   member_uses uses;
@@ -159,6 +172,7 @@ struct plan {
   std::vector<linked_members> links = {}; // each matched member is in one
   std::vector<linked_parts> parts = {};
   typed_operations operations = {};
+  std::optional<field_samples> samples = {}; // see plan_options
   // -- of an INSERT ---
   types::record_description results = {};
   // For each field that is read only as an argument of coalesce, the other fields there. All go by their names.

@@ -2,6 +2,7 @@
 
 #include "schema/base/joined.hpp"
 #include "schema/remedies.hpp"
+#include "services/sql/execution/memory_budget.hpp"
 #include "services/sql/parser/statement_text.hpp"
 #include "services/sql/planner/comma_joins.hpp"
 #include "services/sql/planner/group_aliases.hpp"
@@ -10,6 +11,7 @@
 #include "services/sql/planner/names.hpp"
 #include "services/sql/planner/read_columns.hpp"
 #include "services/sql/planner/result_description.hpp"
+#include "services/sql/planner/settled_types.hpp"
 #include "services/sql/planner/subscripts.hpp"
 #include "services/sql/planner/tree_planner.hpp"
 
@@ -110,10 +112,8 @@ void compile_statement(statement& of, const plan_options& options, plan& out) {
     plan_tree(of, options, out);
   else
     plan_records(of, options, out);
-  // Over a stream, only times match by value.
-  if (!out.ends)
-    for (const auto& each : out.links)
-      each.root->has_numbers = out.is_view();
+  out.samples = options.samples;
+  if (!out.ends) settle_types(out);
 }
 
 } // namespace
@@ -158,6 +158,8 @@ client::result<std::shared_ptr<const plan>> make_plan(statement parsed, const pl
   } catch (refusal& why) {
     if (why.worded_remedy) why.remedy = remedy_text(*why.worded_remedy, options.wording);
     return explain(why, parsed);
+  } catch (const query_failure& failure) {
+    return failure.why;
   }
   return std::shared_ptr<const plan>{std::move(out)};
 }

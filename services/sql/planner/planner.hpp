@@ -15,8 +15,10 @@ struct plan_options {
   std::set<std::string> untyped_topics = {}; // the query computes as if they had no description
   std::vector<std::string> warnings = {};    // the plan's first
   std::optional<uint64_t> rows_max = {};     // of a query that ends, as a further LIMIT
-  bool is_view = false;                      // of an INSERT, also if it could take one record at a time
-  bool copies_stored_keys = false;           // a view's result has the key of its row as that is encoded
+  // Of a continuous query. None: empty text stays text, and only a view matches numbers in text by value.
+  std::optional<field_samples> samples = {};
+  bool is_view = false;            // of an INSERT, also if it could take one record at a time
+  bool copies_stored_keys = false; // a view's result has the key of its row as that is encoded
 };
 
 // The plan of a source, still without fields.

@@ -307,7 +307,6 @@ void row_scope::decide_members(plan& out) const {
       if (const auto* member = member_searched_for_empty_text(test))
         keeps_text.insert_range(fields_behind(*member));
   });
-  const auto otherwise = out.tree ? empty_text::by_other_values : empty_text::text;
   for (size_t source = 0; source < out.sources.size(); ++source)
     for (size_t slot = 0; slot < uses_[source].size(); ++slot) {
       auto& each = out.sources[source].fields[slot];
@@ -316,7 +315,7 @@ void row_scope::decide_members(plan& out) const {
       if (type != nullptr && holds_text(*type))
         use.uses_type = use.uses_type || use.is_converted; // its empty text would be NULL otherwise
       else if ((each.is_member() || each.holder) && !keeps_text.contains({source, slot}))
-        each.empty_is = use.is_converted ? empty_text::null : otherwise;
+        each.empty_is = use.is_converted ? empty_text::null : empty_text::by_other_values;
       use.is_never_empty = each.empty_is == empty_text::null;
       each.use = use;
       if (const auto found = arrow_uses_.find({source, slot}); found != arrow_uses_.end())

@@ -1,7 +1,7 @@
 #include "services/sql/planner/tree_expressions.hpp"
 
 #include "schema/base/crypto.hpp"
-#include "schema/base/utf8.hpp"
+#include "schema/base/text.hpp"
 #include "services/sql/evaluator/described_members.hpp"
 #include "services/sql/evaluator/json_paths.hpp"
 #include "services/sql/evaluator/json_values.hpp"

@@ -115,6 +115,31 @@ type_uses decode_uses(const std::string& object) {
   return out;
 }
 
+// These words are stored.
+constexpr std::array<std::string_view, 3> content_words{"nothing", "values", "text"};
+constexpr std::string_view empty_text_word = " empty", fraction_word = " fraction";
+
+json_tree encode_samples(const field_samples& samples) {
+  named_values out;
+  for (const auto& [name, each] : samples)
+    out.emplace_back(name, joined(content_words.at(static_cast<size_t>(each.content)),
+                                  each.has_empty_text ? empty_text_word : "",
+                                  each.has_fraction ? fraction_word : ""));
+  return {object_of(out)};
+}
+
+field_samples decode_samples(const std::string& object) {
+  field_samples out;
+  for (const auto& [name, stored] : members_of(object)) {
+    const auto words = to_text(stored);
+    const auto* content = std::ranges::find(content_words, words.substr(0, words.find(' ')));
+    if (content == content_words.end()) throw data_error{"a sample has an unknown content"};
+    out[name] = {static_cast<member_content>(content - content_words.begin()),
+                 words.contains(empty_text_word), words.contains(fraction_word)};
+  }
+  return out;
+}
+
 // -- changes ---
 
 // The first that both have, and whose earlier values no longer mean the same. Empty if there is none.
@@ -212,7 +237,7 @@ client::result<void> check_same_meaning(const plan& next, const statement& parse
 } // namespace
 
 type_record type_record::of(const plan& from) {
-  type_record out;
+  type_record out{.samples = from.samples};
   for (const auto& source : from.sources) {
     if (source.uses_description) out.typed_topics.insert(source.topic);
     for (const auto& each : source.fields)
@@ -232,6 +257,7 @@ std::string type_record::encode() const {
   return object_of({{"topics", json_tree{array_of(values(typed_topics.begin(), typed_topics.end()))}},
                     {"stored", encode_uses(stored)},
                     {"columns", encode_uses(columns)},
+                    {"samples", samples ? value{encode_samples(*samples)} : value{}},
                     {"dividesIntegers", divides_integers}});
 }
 
@@ -239,7 +265,9 @@ std::optional<type_record> type_record::decode(const std::string& text) {
   try {
     const auto part = [&text](const char* name) { return to_text(part_of(text, {name}, "the types")); };
     type_record out{
-        {}, decode_uses(part("stored")), decode_uses(part("columns")), part("dividesIntegers") == "true"};
+        {}, decode_uses(part("stored")), decode_uses(part("columns")), {}, part("dividesIntegers") == "true"};
+    if (const auto samples = part_of(text, {"samples"}, "the types"); !is_null(samples))
+      out.samples = decode_samples(to_text(samples));
     for (const auto& each : elements_of(part("topics")))
       out.typed_topics.insert(to_text(each));
     return out;

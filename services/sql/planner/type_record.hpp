@@ -13,9 +13,10 @@ struct type_record {
     std::vector<std::string> labels = {}; // of an enum whose order counts
   };
   std::set<std::string> typed_topics = {};
-  std::map<std::string, use> stored = {};  // by the text of the key or the aggregate
-  std::map<std::string, use> columns = {}; // by topic and name
-  bool divides_integers = true;            // false: release 0.6 has written it; see find_changed_results()
+  std::map<std::string, use> stored = {};    // by the text of the key or the aggregate
+  std::map<std::string, use> columns = {};   // by topic and name
+  std::optional<field_samples> samples = {}; // none: it has begun before release 0.7
+  bool divides_integers = true;              // false: release 0.6 has written it; see find_changed_results()
 
   static type_record of(const plan& from);
 

@@ -198,9 +198,14 @@ int run_statement(program::console& term, const sql_options& o, program::command
                        "AS _key now sets the key, so the results of this query would change",
                        "to keep the member _key, leave out AS _key, and list the names as in INSERT INTO t "
                        "(n, _key) SELECT ...");
+  bool keeps_samples = false; // a view plans again without reading its record
   const query_planner plan = [&](const continuous_options& recalled) {
     if (target && !recalled.earlier.is_view()) setup.earlier = recall_types(*cluster, *target, recalled);
-    return query::plan_query(*cluster, *parsed, setup);
+    if (setup.is_continuous && !keeps_samples) setup.samples = recall_samples(recalled);
+    auto planned = query::plan_query(*cluster, *parsed, setup);
+    keeps_samples = keeps_samples || (planned && planned->plan->is_view());
+    if (planned && keeps_samples) setup.samples = planned->plan->samples;
+    return planned;
   };
   std::optional<program::interrupts> signals; // from the first outage on
   setup.on_registry_outage = [&](const client::error& why) {

@@ -5,7 +5,6 @@
 #include "schema/error_reasons.hpp"
 #include "services/program/values.hpp"
 #include "services/query/column_loss.hpp"
-#include "services/query/name_check.hpp"
 #include "services/query/regrouping.hpp"
 #include "services/query/schema_watch.hpp"
 #include "services/query/statement_record.hpp"
@@ -13,11 +12,13 @@
 #include "services/streams/core/column_tags.hpp"
 #include "services/streams/core/remedies.hpp"
 #include "services/streams/worker/start_failure.hpp"
+#include "services/view/adoption.hpp"
 #include "tools/cli/sql/earlier_results.hpp"
 #include "tools/cli/streams/preview.hpp"
 #include "tools/cli/streams/worker_setup.hpp"
 
 #include <algorithm>
+#include <atomic>
 
 namespace pessoa::cli {
 
@@ -81,9 +82,9 @@ public:
   client::result<void> run(const std::optional<std::string>& target) {
     if (const auto checked = target ? check_columns(*target) : client::result<void>{}; !checked)
       return report_failed_start(cluster_, target, options_, checked.error());
-    if (const auto loaded = load_tables(); !loaded && !has_newer_schema())
+    if (const auto loaded = load_tables(target.has_value()); !loaded && !needs_new_plan())
       return report_failed_start(cluster_, target, options_, loaded.error());
-    if (signals_.raised() || has_newer_schema()) return {};
+    if (signals_.raised() || needs_new_plan()) return {};
     if (!target) schemas_.preview_signals = &signals_;
     const std::string application = target ? application_of(options_, *target) : preview_name;
     const auto output = target.value_or(preview_name);
@@ -97,16 +98,17 @@ public:
     return streams::with_remedy_for(remedy_wording::sql, ended.error(), application);
   }
 
-  [[nodiscard]] bool has_unchecked_names() const { return checks_names() && records_read_ == 0; }
+  // A topic has got the record that settles its types.
+  [[nodiscard]] bool has_first_record() const { return has_first_record_; }
 
 private:
-  // A query that goes on with its statement only warns.
-  [[nodiscard]] bool checks_names() const {
-    return options_.is_new() || options_.has_unchecked_names || options_.has_changed();
+  [[nodiscard]] bool needs_new_plan() const {
+    return has_first_record_ || (schema_watch_ != nullptr && schema_watch_->has_changed());
   }
 
-  [[nodiscard]] bool has_newer_schema() const {
-    return schema_watch_ != nullptr && schema_watch_->has_changed();
+  void note_first_record() {
+    has_first_record_ = true;
+    stop_.request_stop();
   }
 
   client::result<void> check_columns(const std::string& target) {
@@ -114,18 +116,17 @@ private:
     PESSOA_CHECK(query::report_column_losses(plan_, columns, application_of(options_, target), target,
                                              [this](const std::string& text) { term_.warn(text); }));
     read_columns_ = std::move(columns.to_record);
-    if (!checks_names()) return {};
-    return query::check_member_names(cluster_, query_, schemas_.decoding,
-                                     [this] { return !signals_.raised(); });
+    return {};
   }
 
-  client::result<void> load_tables() {
+  client::result<void> load_tables(bool inserts) {
     if (!joins_stream_with_tables(plan_)) return {};
     const bool has_inner_join =
         !std::ranges::all_of(std::span{plan_.sources}.subspan(1), &sql::source_plan::is_left_join);
-    const query::followed_tables::options wanted{
+    query::followed_tables::options wanted{
         memory_bytes_, flags_.settings.on_bad_record != streams::bad_record_policy::stop,
         has_inner_join && !options_.drops_unmatched, row_wait_of(plan_, options_)};
+    if (inserts) wanted.on_first_record = [this] { note_first_record(); };
     PESSOA_TRY(tables_, query::followed_tables::start(cluster_, query_, wanted));
     const auto began = steady_clock::now();
     for (bool has_said = false; !tables_->is_loaded() && signals_.wait_for(5ms);) {
@@ -183,22 +184,22 @@ private:
     } else if (!plan_.grouping) {
       warn_of_compacted_target(cluster_, target, term_);
     }
-    std::stop_source stop;
-    flags_.settings.on_metrics = [this, &stop](const streams::metrics& now) {
-      if (!check_tables()) stop.request_stop();
+    topology_->on_first_record([this] { note_first_record(); });
+    flags_.settings.on_metrics = [this](const streams::metrics& now) {
+      if (!check_tables()) stop_.request_stop();
       watch(now.records_read, now.tasks > 0 && now.running_tasks == now.tasks && now.lag == 0);
     };
     flags_.settings.explain_end = [this, &target](const client::result<void>& outcome) {
       return explain_end(outcome, application_of(options_, target));
     };
     return flags_.settings.explain_end(
-        run_worker(topology_->application(), cluster_, flags_, term_, signals_, stop));
+        run_worker(topology_->application(), cluster_, flags_, term_, signals_, stop_));
   }
 
   [[nodiscard]] client::result<void> explain_end(const client::result<void>& outcome,
                                                  const std::string& application) const {
     const auto ended = outcome ? check_tables() : outcome;
-    if (ended || has_newer_schema()) return {};
+    if (ended || needs_new_plan()) return {};
     auto why = streams::with_remedy_for(remedy_wording::sql, ended.error(), application);
     if (why.reason == error_reason::group_refuses_member || why.reason == error_reason::group_is_queue)
       why.hint = "stop the workers of the other statement, or give this one a --name of its own";
@@ -275,6 +276,8 @@ private:
   const program::interrupts& signals_;
   const query::schema_watch* schema_watch_; // may be null
   query::stream_schemas schemas_;
+  std::stop_source stop_;
+  std::atomic<bool> has_first_record_ = false;
   std::unique_ptr<query::followed_tables> tables_;
   std::unique_ptr<query::sql_topology> topology_;
   std::set<std::string> read_columns_;
@@ -316,6 +319,7 @@ client::result<void> run_with_current_plans(const client::cluster& cluster, quer
   const program::interrupts signals;
   for (;;) {
     const auto began = steady_clock::now();
+    bool has_first_record = false;
     {
       const auto watch = watch_schemas(cluster, query, schemas, target.has_value());
       continuous_run run{cluster, query, schemas, options, watch.get(), signals, term};
@@ -325,12 +329,14 @@ client::result<void> run_with_current_plans(const client::cluster& cluster, quer
         client::cluster{cluster}.close();
         return ended;
       }
-      options.has_unchecked_names = run.has_unchecked_names();
+      has_first_record = run.has_first_record();
     }
-    term.say(
-        "the description of a source has changed; the query goes on from its last commit with the new one");
+    term.say(has_first_record ? "a source has its first records, which settle the types of its fields"
+                              : "the description of a source has changed; the query goes on from its last "
+                                "commit with the new one");
     // The servers of another registry may disagree for a while.
-    if (!signals.wait_for(began + planning_interval_min - steady_clock::now())) return {};
+    if (!has_first_record && !signals.wait_for(began + planning_interval_min - steady_clock::now()))
+      return {};
     auto planned = plan_after_change(cluster, *target, options, plan_again, signals, term);
     if (signals.raised()) return {};
     if (!planned) return report_failed_start(cluster, target, options, planned.error());
@@ -385,6 +391,14 @@ std::optional<sql::earlier_run> recall_types(const client::cluster& cluster, con
                           joined(command_for("streams reset", application, "--yes"), "; ",
                                  command_for("topic delete", target, "--yes")),
                           std::move(definitions)};
+}
+
+// A view takes any change, so its new statement settles the types anew.
+std::optional<sql::field_samples> recall_samples(const continuous_options& options) {
+  const auto& earlier = options.earlier;
+  if (options.is_new() || (options.has_changed() && (earlier.is_view() || view::can_adopt(earlier))))
+    return sql::field_samples{};
+  return sql::type_record::decode(earlier.types).value_or(sql::type_record{}).samples;
 }
 
 client::error report_failed_start(const client::cluster& cluster, const std::optional<std::string>& target,

@@ -16,7 +16,6 @@ struct continuous_options {
   std::string statement = {};                  // with the flags that decide its results
   bool drops_unmatched = false;
   streams::topology_record earlier = {}; // of its last run
-  bool has_unchecked_names = false;      // no record has followed its last check of names, in this process
 
   // It has never run, or was reset.
   [[nodiscard]] bool is_new() const { return earlier.stages.empty(); }
@@ -35,6 +34,9 @@ client::result<void> recall_earlier_runs(const client::cluster& cluster, const s
 // The run that the next plan of an INSERT has to fit. None if it is new. `cluster` outlives it.
 std::optional<sql::earlier_run> recall_types(const client::cluster& cluster, const std::string& target,
                                              const continuous_options& options);
+
+// Those from which the next plan begins. None for a query that has begun without them, and keeps its results.
+std::optional<sql::field_samples> recall_samples(const continuous_options& options);
 
 // Leaves in the cluster an error that keeps an INSERT from starting its worker. Returns that error.
 client::error report_failed_start(const client::cluster& cluster, const std::optional<std::string>& target,

@@ -1,0 +1,117 @@
+#include "services/query/sampling.hpp"
+
+#include "client/scan.hpp"
+#include "services/query/name_check.hpp"
+#include "services/query/part_decoder.hpp"
+#include "services/reports/partition_choice.hpp"
+#include "services/sql/execution/member_survey.hpp"
+#include "services/sql/planner/settled_types.hpp"
+
+#include <algorithm>
+#include <list>
+
+namespace pessoa::query {
+
+namespace {
+
+constexpr uint64_t sample_records = 10'000;
+constexpr size_t sample_memory_bytes = 256 << 20;
+
+// Functions throw sql::query_failure.
+class source_sample {
+public:
+  source_sample(const planned_query& query, size_t source)
+      : topic_(query.topics[source]), plan_(*query.plan), source_(plan_.sources[source]),
+        decoding_(query.decoding, [](const std::string&) {}),
+        survey_(plan_, source, memory_, make_part_decoder(decoding_)),
+        reader_(plan_, source, make_part_decoder(decoding_), {}, true) {}
+
+  client::result<void> read(const client::cluster& cluster) {
+    client::scan_options options{.deleted = client::on_deleted::skip};
+    options.settings["isolation.level"] = "read_committed";
+    PESSOA_TRY(auto scan, client::scan::open(cluster, std::move(options)));
+    PESSOA_CHECK(scan.add_to_end(reports::partitions_of({topic_}), client::on_open_transaction::stop));
+    while (!scan.is_done() && (records_ < sample_records || !find_misspellings().empty())) {
+      PESSOA_TRY(const auto records, scan.next());
+      for (const auto& record : records)
+        add(record);
+    }
+    survey_.finish();
+    if (const auto wrong = find_misspellings(); !wrong.empty())
+      throw fail_misspelling(topic_.name, wrong.front());
+    reader_.check_forms();
+    return {};
+  }
+
+  [[nodiscard]] const sql::order_watch& order() const { return reader_.order(); }
+
+  void add_to(sql::field_samples& samples) const {
+    if (records_ == 0) return;
+    for (const auto& each : source_.fields)
+      if (needs_sample(source_, each))
+        samples.emplace(sample_name(topic_.name, each), survey_.sample_of(each));
+    for (auto& name : survey_.star_members()) {
+      const auto member = sql::star_member(std::move(name));
+      samples.emplace(sample_name(topic_.name, member), survey_.sample_of(member));
+    }
+  }
+
+private:
+  // A view checks them in all that it has read. Older records may lack a column that the description has.
+  [[nodiscard]] std::vector<sql::misspelling> find_misspellings() const {
+    auto out = plan_.tree ? std::vector<sql::misspelling>{} : reader_.misspellings();
+    std::erase_if(out, [this](const auto& each) { return source_.fields[each.slot].described != nullptr; });
+    return out;
+  }
+
+  void add(const client::received& record) {
+    decoding_.await(record, [] { return true; });
+    const bool is_sampled = records_ < sample_records;
+    if (is_sampled) survey_.add(record);
+    if (!record.value) return record.key && is_sampled ? reader_.note_deleted_row(*record.key) : void();
+    ++records_;
+    try {
+      if (is_sampled)
+        reader_.read(record, row_);
+      else
+        reader_.read_unchanged(record, row_);
+    } catch (const sql::data_error&) {
+      return; // the query reports it
+    }
+  }
+
+  const client::topic_info& topic_;
+  const sql::plan& plan_;
+  const sql::source_plan& source_;
+  schemas::record_decoding decoding_;
+  sql::memory_budget memory_{sample_memory_bytes, ""};
+  sql::member_survey survey_;
+  sql::row_reader reader_;
+  sql::source_row row_;
+  uint64_t records_ = 0;
+};
+
+} // namespace
+
+client::result<sql::field_samples> take_samples(const client::cluster& cluster,
+                                                const planned_query& query) try {
+  sql::field_samples out;
+  std::list<source_sample> samples;
+  std::vector<const sql::order_watch*> orders;
+  for (size_t index = 0; index < query.topics.size(); ++index) {
+    const auto& source = query.plan->sources[index];
+    if (std::ranges::none_of(source.fields,
+                             [&](const auto& each) { return needs_sample(source, each) && !each.sample; }))
+      continue;
+    auto& sample = samples.emplace_back(query, index);
+    PESSOA_CHECK(sample.read(cluster));
+    sample.add_to(out);
+    orders.push_back(&sample.order());
+  }
+  sql::order_watch::check(orders);
+  return out;
+} catch (const sql::query_failure& failure) {
+  return failure.why;
+}
+
+} // namespace pessoa::query
