@@ -23,6 +23,12 @@ struct pessoa::streams::codec<pessoa::query::sql_topology::stored_group> {
 
 namespace pessoa::query {
 
+namespace {
+
+std::string_view key_of_item(const sql_topology::item& of) { return of.key.value(); }
+
+} // namespace
+
 std::string sql_topology::stored_group::encode() const {
   std::string out;
   sql::append_integer(out, is_visible ? 1 : 0);
@@ -40,7 +46,10 @@ void sql_topology::add_to(stored_group& state, const item& input) {
   try {
     std::string_view bytes = *input.value;
     sql::take_values(bytes, group_input_);
-    state.totals.add(grouping, group_input_);
+    if (bytes.empty())
+      state.totals.add(grouping, group_input_);
+    else
+      state.totals.merge(grouping, sql::group::decode(bytes));
     if (!grouping.window)
       state.was_visible = std::exchange(state.is_visible, state.totals.satisfies_having(grouping));
   } catch (const sql::data_error& e) {
@@ -60,16 +69,43 @@ std::vector<sql_topology::item> sql_topology::result_of(const stored_group& stat
   }
 }
 
+// One commit's records of a group travel as an empty row and their totals.
+sql_topology::items sql_topology::combine_inputs(const items& inputs) {
+  struct partial_group {
+    std::string key;
+    sql::group totals;
+  };
+  const auto add = [this](partial_group& held, const item& input) {
+    if (held.key.empty()) held.key = key_of_item(input);
+    std::string_view bytes = *input.value;
+    sql::take_values(bytes, group_input_);
+    try {
+      held.totals.add(*plan_.grouping, group_input_);
+    } catch (const sql::data_error& e) {
+      throw streams::task_failure{sql::fail_result(held.totals.describe(*plan_.grouping, {}), e).why};
+    }
+  };
+  return inputs.combine<partial_group>(key_of_item, add).map([](const partial_group& held) {
+    std::string bytes;
+    sql::append_values(bytes, {});
+    held.totals.encode(bytes);
+    return item{held.key, std::move(bytes)};
+  });
+}
+
 sql_topology::items sql_topology::aggregate(const items& inputs) {
   using std::chrono::milliseconds;
   tag_totals();
-  const auto keyed = inputs.key_by(groups_name, &item::key);
-  auto add = [this](stored_group& state, const item& input) { add_to(state, input); };
   const auto* window = plan_.window();
+  // A query that began without samples may run beside workers of release 0.6, which take only single records.
+  const auto keyed =
+      (window == nullptr && plan_.samples ? combine_inputs(inputs) : inputs).key_by(groups_name, &item::key);
+  auto add = [this](stored_group& state, const item& input) { add_to(state, input); };
   if (window == nullptr)
     return keyed.aggregate(totals_name, stored_group{}, add)
         .updates()
         .flat_map([this](const stored_group& state) { return result_of(state, {}); })
+        .combine<item>(key_of_item, [](item& held, const item& latest) { held = latest; })
         .with_key(&item::key);
   auto merge = [this](stored_group& state, const stored_group& later) {
     state.totals.merge(*plan_.grouping, later.totals);

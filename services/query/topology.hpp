@@ -100,6 +100,7 @@ private:
                                         const client::received& record) const;
   [[nodiscard]] item pack(sql::values made) const;
   items aggregate(const items& inputs);
+  items combine_inputs(const items& inputs);
   void add_to(stored_group& state, const item& input);
 
   const sql::plan& plan_;

@@ -16,6 +16,7 @@ target_include_directories(pessoa_streams_status PUBLIC $<BUILD_INTERFACE:${CMAK
 pessoa_library(pessoa_streams PLANTED
   SOURCES
     administration.cpp
+    core/combine_operator.cpp
     core/event_time.cpp
     core/join_operator.cpp
     core/keyed_operators.cpp

@@ -136,6 +136,7 @@ private:
     if (obstacle_) return {};
     bad_rows_.report(cache.failures(), view_.output.name, batch);
     batch.gauges[missing_rows_gauge] = static_cast<int64_t>(bad_rows_.counts().missing_rows);
+    batch.gauges[withdrawn_gauge] = static_cast<int64_t>(bad_rows_.counts().withdrawn_results);
     batch.gauges[missing_results_gauge] = static_cast<int64_t>(bad_rows_.counts().missing_results);
     is_publishing_ = watching_.has_value();
     if (is_publishing_) return {};

@@ -8,7 +8,8 @@ namespace pessoa::view {
 
 // The gauges of its task, which have the meanings of streams::metrics.
 inline constexpr const char *lag_gauge = "lag", *records_read_gauge = "records_read",
-                            *missing_rows_gauge = "missing_rows", *missing_results_gauge = "missing_results";
+                            *missing_rows_gauge = "missing_rows", *missing_results_gauge = "missing_results",
+                            *withdrawn_gauge = "withdrawn_results";
 
 // For one worker, whose tasks and standby share the driver's cache.
 connect::definition define_view(const stored_view& view, const std::shared_ptr<view_driver>& driver);

@@ -122,6 +122,7 @@ private:
 // The nodes and stores must outlive the operators.
 std::unique_ptr<stream_operator> make_source(task_context& context);
 std::unique_ptr<stream_operator> make_transform(task_context& context, const detail::transform_node& node);
+std::unique_ptr<stream_operator> make_combine(task_context& context, const detail::combine_node& node);
 std::unique_ptr<stream_operator> make_sink(task_context& context, const detail::sink_node& node);
 std::unique_ptr<stream_operator> make_repartition(task_context& context, const detail::repartition_node& node,
                                                   time_origins origins);

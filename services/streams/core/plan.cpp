@@ -195,6 +195,12 @@ private:
   }
 
   result<void> add(size_t, const transform_node&) { return {}; }
+  result<void> add(size_t index, const combine_node&) {
+    if (!needs_time_[index]) return {};
+    return refuse_topology(
+        "combine() stands before a window, a join of streams or a timer, which need each record's time",
+        "leave it out, or put it behind that operator");
+  }
   result<void> add(size_t, const table_join_node&) { return {}; }
 
   template <class Named>

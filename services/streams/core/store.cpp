@@ -77,7 +77,9 @@ store::entries::iterator store::locate(std::string_view key) {
 
 store::slot store::find(std::string_view key) {
   const auto at = locate(key);
-  return at != entries_.end() && at->second.live ? slot{at} : slot{};
+  if (at == entries_.end() || !at->second.live) return {};
+  at->second.used_at = ++uses_;
+  return slot{at};
 }
 
 void store::load_range(std::string_view from, std::string_view until, key_range& loaded) {
@@ -134,6 +136,7 @@ store::slot store::insert(std::string_view key) {
 
 void store::changed(slot at) {
   at->changed_by = present_;
+  at->used_at = ++uses_;
   if (at->dirty_index != entry::clean) return;
   at->dirty_index = static_cast<uint32_t>(dirty_.size());
   dirty_.push_back(at.at_);
@@ -245,28 +248,28 @@ void store::flush(outbox& out, outbox::address changelog,
   }
 }
 
-// The unchanged entries with later times than this fit into `cache_bytes`.
-int64_t store::latest_time_beyond(size_t cache_bytes) const {
+// The unchanged entries with higher ranks than this fit into `cache_bytes`.
+int64_t store::highest_rank_beyond(size_t cache_bytes) const {
   std::vector<std::pair<int64_t, uint32_t>> sizes;
   for (const auto& [key, each] : entries_)
-    if (each.dirty_index == entry::clean) sizes.emplace_back(each.time, each.memory);
+    if (each.dirty_index == entry::clean) sizes.emplace_back(rank_of(each), each.memory);
   std::ranges::sort(sizes, std::greater{});
   size_t bytes = 0;
-  for (const auto& [time, memory] : sizes)
-    if (bytes += memory; bytes > cache_bytes) return time;
+  for (const auto& [rank, memory] : sizes)
+    if (bytes += memory; bytes > cache_bytes) return rank;
   return INT64_MIN;
 }
 
 void store::trim(size_t cache_bytes) {
   if (clean_bytes_ <= cache_bytes) return;
-  const auto dropped_until = caches_latest_ ? latest_time_beyond(cache_bytes / 2) : INT64_MAX;
+  const auto dropped_until = highest_rank_beyond(cache_bytes / 2);
   for (auto at = entries_.begin(); at != entries_.end();) {
     const auto candidate = at++;
-    if (candidate->second.dirty_index != entry::clean || candidate->second.time > dropped_until) continue;
+    if (candidate->second.dirty_index != entry::clean || rank_of(candidate->second) > dropped_until) continue;
     clean_bytes_ -= candidate->second.memory;
     drop(candidate);
   }
-  complete_after_ = std::max(complete_after_, dropped_until);
+  complete_after_ = caches_latest_ ? std::max(complete_after_, dropped_until) : INT64_MAX;
   complete_ = false;
   loaded_.clear();
 }

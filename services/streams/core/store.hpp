@@ -53,6 +53,7 @@ public:
     static constexpr uint32_t clean = UINT32_MAX;
     origin changed_by;
     uint64_t digest = 0; // of the committed entry
+    int64_t used_at = 0; // see uses_
     uint32_t memory = 0;
     uint32_t dirty_index = clean;
     bool live = true;       // false: a deletion that is not committed yet
@@ -105,7 +106,7 @@ public:
   // Adds the last value of each changed key. They count as committed from now on: if the commit fails, drop the store.
   // `describe` names an input record.
   void flush(outbox& out, outbox::address changelog, const std::function<std::string(origin)>& describe);
-  // Forgets unchanged entries if they take more than this.
+  // If the unchanged entries take more than this, it keeps the half of that which was used last.
   void trim(size_t cache_bytes);
 
 private:
@@ -118,7 +119,8 @@ private:
   void load_range(std::string_view from, std::string_view until, key_range& loaded);
   void encode(const entries::value_type& item, std::string& out) const;
   void drop(entries::iterator at);
-  [[nodiscard]] int64_t latest_time_beyond(size_t cache_bytes) const;
+  [[nodiscard]] int64_t rank_of(const entry& of) const { return caches_latest_ ? of.time : of.used_at; }
+  [[nodiscard]] int64_t highest_rank_beyond(size_t cache_bytes) const;
 
   std::string name_;
   committed_state& committed_;
@@ -129,6 +131,7 @@ private:
   std::unordered_map<std::string_view, entries::iterator> index_; // of the entries that find() was asked for
   std::vector<entries::iterator> dirty_;
   size_t clean_bytes_ = 0;
+  int64_t uses_ = 0;                   // counts the lookups and changes
   bool complete_;                      // memory has every committed entry
   std::map<char, key_range> loaded_;   // likewise, for one range of each key space
   int64_t complete_after_ = INT64_MAX; // likewise, for the entries with a later time

@@ -75,6 +75,7 @@ std::unique_ptr<stream_operator> task::make_operator(size_t node, time_origins& 
   using namespace detail;
   const auto& kind = context_.options.of->graph.nodes[node].kind;
   if (const auto* of = std::get_if<transform_node>(&kind)) return make_transform(context_, *of);
+  if (const auto* of = std::get_if<combine_node>(&kind)) return make_combine(context_, *of);
   if (const auto* of = std::get_if<sink_node>(&kind)) return make_sink(context_, *of);
   if (const auto* of = std::get_if<repartition_node>(&kind)) return make_repartition(context_, *of, origins);
   if (const auto* of = std::get_if<table_join_node>(&kind))

@@ -75,8 +75,9 @@ public:
       : cluster_(cluster), query_(query), plan_(*query.plan), options_(options), flags_(options.worker),
         memory_bytes_(flags_.settings.memory_bytes), term_(term), signals_(signals), schema_watch_(watch),
         schemas_(schemas, [&term](const std::string& text) { term.warn(text); }) {
-    flags_.settings.memory_bytes =
-        std::max(memory_bytes_ / 4, std::min(memory_bytes_, worker_memory_bytes_min));
+    if (joins_stream_with_tables(plan_))
+      flags_.settings.memory_bytes =
+          std::max(memory_bytes_ / 4, std::min(memory_bytes_, worker_memory_bytes_min));
   }
 
   client::result<void> run(const std::optional<std::string>& target) {

@@ -135,6 +135,7 @@ streams::metrics as_stream_metrics(connect::metrics of) {
           .tasks = of.tasks,
           .running_tasks = of.tasks - std::min(of.tasks, of.retrying_tasks),
           .lag = gauge(view::lag_gauge),
+          .withdrawn_results = gauge(view::withdrawn_gauge),
           .missing_results = gauge(view::missing_results_gauge),
           .missing_rows = gauge(view::missing_rows_gauge)};
 }

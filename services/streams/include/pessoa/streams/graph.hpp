@@ -84,6 +84,13 @@ struct transform_node {
   std::function<void(const element&, emitter&)> apply;
 };
 
+// Holds records back until the task commits, and then sends on one for each key.
+struct combine_node {
+  std::function<std::string_view(const void* value)> key;
+  std::function<box()> initial;
+  std::function<void(void* held, const void* value)> add;
+};
+
 struct sink_node {
   std::string topic;
   encoder encode = nullptr;
@@ -223,8 +230,8 @@ struct port {
 };
 
 struct node {
-  std::variant<source_node, transform_node, sink_node, repartition_node, aggregate_node, table_node,
-               table_join_node, stream_join_node, process_node, row_node, group_node>
+  std::variant<source_node, transform_node, combine_node, sink_node, repartition_node, aggregate_node,
+               table_node, table_join_node, stream_join_node, process_node, row_node, group_node>
       kind;
   std::vector<port> inputs; // all of earlier nodes
 };

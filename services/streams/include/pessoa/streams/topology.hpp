@@ -252,6 +252,18 @@ public:
     });
   }
 
+  // Folds the records of one commit that have the same key(const V&), a std::string_view into the value, by add(Out&, const V&).
+  // The result has their latest time, and the headers of the last. No operator with event time may follow.
+  template <class Out, class Key, class Add>
+  [[nodiscard]] stream<unkeyed, Out> combine(Key key, Add add) const {
+    return stream<unkeyed, Out>{at_.then(
+        detail::combine_node{[key = std::move(key)](const void* value) { return key(detail::as<V>(value)); },
+                             [] { return detail::make_box(Out{}); },
+                             [add = std::move(add)](void* held, const void* value) {
+                               add(*static_cast<Out*>(held), detail::as<V>(value));
+                             }})};
+  }
+
   template <class F, class Out = detail::owned_t<detail::call_result_t<K, V, F>>>
   [[nodiscard]] stream<K, Out> map(F f) const {
     return transform<Out>([f = std::move(f)](const detail::element& record, detail::emitter& out) {
