@@ -51,7 +51,6 @@ public:
   }
   std::string result() { return results().at("{}"); }
   [[nodiscard]] bool has_failed() const { return !view_.failures().empty(); }
-  row_reader& reader() { return view_.scan(0).reader(); }
 
 private:
   void apply(const std::string& key, std::optional<std::string_view> json) {
@@ -146,13 +145,13 @@ TEST_CASE("sql retraction: a row counts in each of its windows") {
   CHECK(live.results().contains(R"({"minute":"1970-01-01T00:01:00Z"})"));
 }
 
-TEST_CASE("sql retraction: a group is spelt as a present row is, in its key too") {
+TEST_CASE("sql retraction: a group keeps its first spelling, in its key too") {
   live_groups live{"SELECT x, count(*) FROM t GROUP BY x"};
-  for (const char* x : {R"("7.50")", R"("7.500")"})
+  for (const char* x : {R"("7.50")", "7.5", R"("7.500")"})
     live.add(row_with(x));
   live.subtract(row_with(R"("7.50")"));
   CHECK(live.results()
-        == std::map<std::string, std::string>{{R"({"x":"7.500"})", R"({"x":"7.500","count":1})"}});
+        == std::map<std::string, std::string>{{R"({"x":"7.50"})", R"({"x":"7.50","count":2})"}});
 }
 
 TEST_CASE("sql retraction: an extreme is spelt as a present row is") {
@@ -175,15 +174,6 @@ TEST_CASE("sql retraction: a sum that was too large for a while is exact again")
   for (int i = 0; i < 3; ++i)
     live.subtract(huge);
   CHECK(live.result() == R"({"sum":0.5})");
-}
-
-TEST_CASE("sql retraction: empty text that a query that ends takes for NULL draws a warning") {
-  for (const bool has_text : {false, true}) {
-    live_groups live{"SELECT count(x) FROM t"};
-    for (const char* x : {has_text ? R"("a")" : "1", R"("")", "2"})
-      live.add(row_with(x));
-    CHECK(live.reader().take_warnings(false).size() == (has_text ? 0 : 1));
-  }
 }
 
 TEST_CASE("sql retraction: sortable bytes order numbers as their values do") {

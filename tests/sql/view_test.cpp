@@ -393,14 +393,14 @@ TEST_CASE("view: objects match by value") {
   CHECK(followed.results.empty());
 }
 
-TEST_CASE("view: an INSERT that is no view compares arrays by their text") {
+TEST_CASE("view: an INSERT that is no view compares arrays by value too") {
   const auto finds_equal = [](const std::string& statement) {
     const auto planned = plan_select(statement, std::nullopt);
     const values columns{json_tree{"[1]"}, json_tree{"[1.0]"}};
     return (*planned)->columns.front().value.holds({columns.data()});
   };
   CHECK(finds_equal("SELECT x = y AS same FROM a"));
-  CHECK_FALSE(finds_equal("INSERT INTO out SELECT x = y AS same FROM a"));
+  CHECK(finds_equal("INSERT INTO out SELECT x = y AS same FROM a"));
 }
 
 TEST_CASE("view: two results with one _key are an error") {

@@ -8,6 +8,7 @@ pessoa_test(streams
     operators_test.cpp
     reports_test.cpp
     restart_test.cpp
+    store_test.cpp
     tables_test.cpp
   LINK pessoa_streams pessoa_sim_disk)
 

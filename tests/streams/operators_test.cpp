@@ -31,6 +31,36 @@ TEST_CASE("streams: the oldest record goes first, on ties a table, then by topic
   CHECK(results(driver) == texts{"k=b1?@1", "k=aR@5", "k=b2R@5"});
 }
 
+TEST_CASE("streams: combine folds the records of a commit by key", "[streams]") {
+  const auto initial = [](const text& word) { return std::string_view{word}.substr(0, 1); };
+  const auto append = [](text& words, const text& word) { words += word; };
+  topology app{"app"};
+  app.read<unkeyed, text>("in").combine<text>(initial, append).write("out");
+  test_driver driver{app};
+  driver.enqueue("in", {.value = "b1", .timestamp_ms = 7});
+  driver.enqueue("in", {.value = "a1", .timestamp_ms = 1});
+  driver.enqueue("in", {.value = "b2", .timestamp_ms = 3});
+  driver.process();
+  CHECK(results(driver) == texts{"null=b1b2@7", "null=a1@1"});
+  driver.enqueue("in", {.value = "b3", .headers = {{"trace", "3"}}, .timestamp_ms = 4});
+  driver.enqueue("in", {.value = "b4", .headers = {{"trace", "4"}}, .timestamp_ms = 4});
+  driver.process();
+  const auto later = driver.records("out");
+  REQUIRE(later.size() == 1);
+  CHECK(later.front().value == "b3b4");
+  CHECK(later.front().headers == std::vector<client::header>{{"trace", "4"}});
+
+  topology windows{"app"};
+  windows.read<unkeyed, text>("in")
+      .combine<text>(initial, append)
+      .key_by("by-word", [](const text& word) { return word; })
+      .window(tumbling{std::chrono::seconds{1}, std::chrono::seconds{0}})
+      .count("n")
+      .final()
+      .write("out");
+  CHECK_THROWS_WITH(test_driver{windows}, Catch::Contains("combine() stands before a window"));
+}
+
 TEST_CASE("streams: stateless operators keep key, time and headers, also through a repartition",
           "[streams]") {
   topology app{"app"};
