@@ -223,7 +223,7 @@ private:
           changelog_, client::record{.key = std::move(key), .value = value.encode(), .partition = partition});
     };
     if (window_ == nullptr) {
-      merged.group.is_visible = merged.group.totals.satisfies_having(grouping_);
+      merged.group.is_visible = merged.group.totals.satisfies_having(plan_);
       for (auto& result : topology_.result_of(merged.group, {}))
         records_.emplace_back(earlier_.target,
                               client::record{std::move(result.key), std::move(result.value)});

@@ -8,7 +8,7 @@
 #include "services/sql/planner/settled_types.hpp"
 
 #include <algorithm>
-#include <list>
+#include <map>
 
 namespace pessoa::query {
 
@@ -37,16 +37,22 @@ public:
         add(record);
     }
     survey_.finish();
-    if (const auto wrong = find_misspellings(); !wrong.empty())
-      throw fail_misspelling(topic_.name, wrong.front());
-    reader_.check_forms();
     return {};
   }
 
-  [[nodiscard]] const sql::order_watch& order() const { return reader_.order(); }
+  [[nodiscard]] const sql::row_reader& reader() const { return reader_; }
+
+  // A view checks them in all that it has read. Older records may lack a column that the description has.
+  [[nodiscard]] std::vector<sql::misspelling> find_misspellings() const {
+    auto out = plan_.is_view() ? std::vector<sql::misspelling>{} : reader_.misspellings();
+    std::erase_if(out, [this](const auto& each) { return source_.fields[each.slot].described != nullptr; });
+    return out;
+  }
+
+  [[nodiscard]] bool is_empty() const { return records_ == 0; }
 
   void add_to(sql::field_samples& samples) const {
-    if (records_ == 0) return;
+    if (is_empty()) return;
     for (const auto& each : source_.fields)
       if (needs_sample(source_, each))
         samples.emplace(sample_name(topic_.name, each), survey_.sample_of(each));
@@ -57,13 +63,6 @@ public:
   }
 
 private:
-  // A view checks them in all that it has read. Older records may lack a column that the description has.
-  [[nodiscard]] std::vector<sql::misspelling> find_misspellings() const {
-    auto out = plan_.tree ? std::vector<sql::misspelling>{} : reader_.misspellings();
-    std::erase_if(out, [this](const auto& each) { return source_.fields[each.slot].described != nullptr; });
-    return out;
-  }
-
   void add(const client::received& record) {
     decoding_.await(record, [] { return true; });
     const bool is_sampled = records_ < sample_records;
@@ -96,17 +95,27 @@ private:
 client::result<sql::field_samples> take_samples(const client::cluster& cluster,
                                                 const planned_query& query) try {
   sql::field_samples out;
-  std::list<source_sample> samples;
+  std::map<size_t, source_sample> samples; // by source
   std::vector<const sql::order_watch*> orders;
   for (size_t index = 0; index < query.topics.size(); ++index) {
     const auto& source = query.plan->sources[index];
     if (std::ranges::none_of(source.fields,
                              [&](const auto& each) { return needs_sample(source, each) && !each.sample; }))
       continue;
-    auto& sample = samples.emplace_back(query, index);
+    auto& sample = samples.try_emplace(index, query, index).first->second;
     PESSOA_CHECK(sample.read(cluster));
     sample.add_to(out);
-    orders.push_back(&sample.order());
+  }
+  const auto has_member = [&samples](size_t source, size_t slot) {
+    return !samples.contains(source) || samples.at(source).is_empty()
+           || samples.at(source).reader().has_found(slot);
+  };
+  for (const auto& [source, sample] : samples) {
+    for (const auto& each : sample.find_misspellings())
+      if (!is_in_other_branch(*query.plan, source, each.slot, has_member))
+        return fail_misspelling(query.topics[source].name, each).why;
+    sample.reader().check_forms();
+    orders.push_back(&sample.reader().order());
   }
   sql::order_watch::check(orders);
   return out;

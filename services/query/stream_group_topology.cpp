@@ -51,7 +51,7 @@ void sql_topology::add_to(stored_group& state, const item& input) {
     else
       state.totals.merge(grouping, sql::group::decode(bytes));
     if (!grouping.window)
-      state.was_visible = std::exchange(state.is_visible, state.totals.satisfies_having(grouping));
+      state.was_visible = std::exchange(state.is_visible, state.totals.satisfies_having(plan_));
   } catch (const sql::data_error& e) {
     throw streams::task_failure{sql::fail_result(state.totals.describe(grouping, {}), e).why};
   }

@@ -27,13 +27,31 @@ sql_topology::sql_topology(const sql::plan& of, const std::string& application, 
                            std::chrono::milliseconds grace, followed_tables* tables, stream_schemas& schemas)
     : plan_(of), tables_(tables), schemas_(schemas),
       mapper_(of, tables != nullptr ? tables->tables() : std::vector<const sql::row_table*>{}),
-      app_(application), grace_(grace), trial_reader_(of, 0, make_part_decoder(schemas.decoding)) {
-  readers_.emplace_back(of, 0, make_part_decoder(schemas.decoding));
-  if (of.stream_join) readers_.emplace_back(of, 1, make_part_decoder(schemas.decoding));
-  const auto mapped = of.stream_join ? join_streams() : read_first_source();
-  (of.grouping ? aggregate(mapped) : mapped)
-      .map(&item::value)
-      .write(target, stale_id_headers(of.grouping || of.stream_join, true));
+      app_(application), grace_(grace) {
+  for (size_t source = 0; source < of.sources.size() && (source == 0 || !of.sources[source].is_table);
+       ++source)
+    readers_.emplace_back(of, source, make_part_decoder(schemas.decoding));
+  if (of.tree) open_tree();
+  std::vector<items> inputs;
+  if (of.stream_join) inputs.push_back(join_streams());
+  for (size_t source = 0; source < readers_.size() && !of.stream_join; ++source)
+    if (&*std::ranges::find(of.sources, of.sources[source].topic, &sql::source_plan::topic)
+        == &of.sources[source])
+      inputs.push_back(read_input(source));
+  if (of.grouping) inputs = {aggregate(std::ranges::fold_left_first(inputs, &items::merge).value())};
+  for (const auto& each : inputs)
+    each.map(&item::value).write(target, stale_id_headers(of.grouping || of.stream_join, true));
+}
+
+void sql_topology::open_tree() {
+  sql::operator_hooks hooks{.on_failure = [](const sql::row_failure& failure,
+                                             int64_t /*weight*/) { throw sql::data_error{failure.reason}; },
+                            .on_work = [] {},
+                            .decode = make_part_decoder(schemas_.decoding),
+                            .on_unmatched = [this](size_t source) { unmatched_source_ = source; }};
+  if (tables_ != nullptr) hooks.tables = tables_->tables();
+  operators_.emplace(plan_, memory_, std::move(hooks),
+                     [this](sql::values row, int64_t /*weight*/) { (*add_)(std::move(row)); });
 }
 
 void sql_topology::record_statement(std::string_view text) {
@@ -86,7 +104,10 @@ std::function<bool(const client::received&)> sql_topology::gate_of(size_t source
       reader.watch_version(record);
       return !has_schemas || has_schemas(record);
     };
-  if (plan_.sources[source].awaits_sample)
+  const auto awaits_sample = [&](const sql::source_plan& each) {
+    return each.awaits_sample && each.topic == plan_.sources[source].topic;
+  };
+  if (std::ranges::any_of(plan_.sources, awaits_sample))
     gate = [this, next = gate](const client::received& record) {
       if (!on_first_record_ || !record.value) return !next || next(record);
       on_first_record_();
@@ -130,34 +151,54 @@ int64_t sql_topology::time_of_dropped(const sql::expression& time, size_t source
   }
 }
 
-sql_topology::items sql_topology::read_first_source() {
+int64_t sql_topology::time_of_dropped(size_t source, const client::received& record) {
+  if (!plan_.tree) return time_of_dropped(plan_.window()->time, source, record);
+  readers_[source].read(record, row_);
+  return time_of_dropped(plan_.sources[source].window_time.value(), source, record);
+}
+
+sql_topology::items sql_topology::read_input(size_t source) {
+  const auto& input = plan_.sources[source];
+  const auto decode = [this, source](const client::received& record) {
+    return stopping_worker([&] { return decode_or_refuse_row(source, record); });
+  };
   streams::read_options<decoded<item>> options{.time = &decoded<item>::time,
-                                               .decode =
-                                                   [this](const client::received& record) {
-                                                     return stopping_worker(
-                                                         [&] { return decode_or_refuse_row(record); });
-                                                   },
-                                               .skips_null_values = !plan_.sources.front().is_table,
-                                               .gate = gate_of(0),
-                                               .is_table = plan_.sources.front().is_table};
+                                               .decode = decode,
+                                               .skips_null_values = !input.is_table,
+                                               .gate = gate_of(source),
+                                               .is_table = input.is_table};
   if (tables_ != nullptr) options.is_unmatched = &decoded<item>::is_unmatched;
   if (tables_ != nullptr && tables_->keeps_unmatched()) options.drop_reason = &decoded<item>::drop_reason;
   if (tables_ != nullptr)
     options.gate = [this, admits = options.gate](const client::received& record) {
       return admits(record) && !awaits_row(record);
     };
-  return app_.read<streams::unkeyed, decoded<item>>(plan_.sources.front().topic, std::move(options))
+  return app_.read<streams::unkeyed, decoded<item>>(input.topic, std::move(options))
       .flat_map(&decoded<item>::items);
+}
+
+// Returns a table in which the record has found no row.
+std::optional<size_t> sql_topology::map_record(size_t source, const client::received& record,
+                                               const sql::row_mapper::item_sink& add) {
+  if (!operators_) {
+    if (!readers_[source].read(record, row_)) return std::nullopt;
+    const auto held = lock_tables();
+    mapper_.map(row_, add);
+    return mapper_.unmatched_source();
+  }
+  const auto held = lock_tables();
+  add_ = &add;
+  unmatched_source_.reset();
+  for (size_t each = source; each < readers_.size(); ++each)
+    if (plan_.sources[each].topic == plan_.sources[source].topic) operators_->scan(each).add(record);
+  return unmatched_source_;
 }
 
 // Decoding meets a failure again, and reports it.
 bool sql_topology::awaits_row(const client::received& record) {
   if (const auto held = lock_tables(); !record.value || !tables_->may_wait(record)) return false;
   try {
-    if (!trial_reader_.read(record, row_)) return false;
-    const auto held = lock_tables();
-    mapper_.map(row_, [](const sql::values&) {});
-    return mapper_.unmatched_source().has_value();
+    return map_record(0, record, [](const sql::values&) {}).has_value();
   } catch (const sql::data_error&) {
     return false;
   } catch (const sql::query_failure&) {
@@ -165,41 +206,41 @@ bool sql_topology::awaits_row(const client::received& record) {
   }
 }
 
-sql_topology::decoded<sql_topology::item> sql_topology::decode_or_refuse_row(const client::received& record) {
+sql_topology::decoded<sql_topology::item> sql_topology::decode_or_refuse_row(size_t source,
+                                                                             const client::received& record) {
   try {
-    return decode_first_source(record);
+    return decode_input(source, record);
   } catch (const sql::data_error& e) {
-    if (!plan_.sources.front().is_table || !record.key || !record.value) throw;
+    if (!plan_.sources[source].is_table || !record.key || !record.value) throw;
     throw streams::bad_row{e.what()};
   }
 }
 
-sql_topology::decoded<sql_topology::item> sql_topology::decode_first_source(const client::received& record) {
-  const bool is_table = plan_.sources.front().is_table;
-  const auto* window = plan_.window();
+sql_topology::decoded<sql_topology::item> sql_topology::decode_input(size_t source,
+                                                                     const client::received& record) {
+  const bool is_table = plan_.sources[source].is_table, has_window = plan_.window() != nullptr;
   if (is_table && !record.key) throw sql::data_error{"it has no key, which a table's row needs"};
   decoded<item> out{std::max<int64_t>(0, record.timestamp_ms)};
-  if (record.value && readers_.front().read(record, row_)) {
-    const auto held = lock_tables();
-    struct {
-      decoded<item>& out;
-      size_t bytes = 0;
-    } made{out};
-    mapper_.map(row_, [this, &made](sql::values one) {
-      if (plan_.window() != nullptr) made.out.time = sql::time_ms_of(one);
-      made.bytes += sizeof(item) + made.out.items.emplace_back(pack(std::move(one))).value->size();
-      if (made.bytes > record_results_bytes_max)
-        throw sql::data_error{"its results have more than " + std::to_string(record_results_bytes_max >> 20)
-                              + " MiB"};
-    });
-    if (const auto source = mapper_.unmatched_source()) {
-      const auto& table = plan_.sources[*source];
-      out.is_unmatched = tables_->note_unmatched(*source, record);
-      if (out.is_unmatched && out.items.empty() && !table.is_left_join)
-        out.drop_reason = "it has found no row in table " + table.topic;
+  size_t bytes = 0;
+  const auto add = [&](sql::values one) {
+    if (has_window) {
+      const auto time = sql::time_ms_of(one);
+      if (std::exchange(out.time, time) != time && !out.items.empty())
+        throw sql::data_error{
+            "the branches of UNION ALL give it different times; insert them into a topic first"};
     }
+    bytes += sizeof(item) + out.items.emplace_back(pack(std::move(one))).value->size();
+    if (bytes > record_results_bytes_max)
+      throw sql::data_error{joined("its results have more than ", record_results_bytes_max >> 20, " MiB")};
+  };
+  if (const auto table = record.value ? map_record(source, record, std::cref(add)) : std::nullopt) {
+    const auto held = lock_tables();
+    out.is_unmatched = tables_->note_unmatched(*table, record);
+    if (out.is_unmatched && !plan_.sources[*table].is_left_join)
+      out.drop_reason = joined(out.items.empty() ? "it" : "one of its rows", " has found no row in table ",
+                               plan_.sources[*table].topic);
   }
-  if (window != nullptr && out.items.empty()) out.time = time_of_dropped(window->time, 0, record);
+  if (has_window && out.items.empty()) out.time = time_of_dropped(source, record);
   if (is_table && out.items.empty()) out.items.emplace_back();
   return out;
 }

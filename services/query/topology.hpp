@@ -10,6 +10,7 @@
 #include "services/query/stream_schemas.hpp"
 #include "services/sql/execution/group.hpp"
 #include "services/sql/execution/row_mapper.hpp"
+#include "services/sql/operators/dataflow.hpp"
 #include "services/streams/core/failure.hpp"
 
 namespace pessoa::query {
@@ -90,10 +91,15 @@ private:
   [[nodiscard]] std::string with_key_decoding(const std::string& definition) const;
   void tag_totals();
 
-  items read_first_source();
+  // Each takes the first of the sources that read one topic.
+  items read_input(size_t source);
   bool awaits_row(const client::received& record);
-  decoded<item> decode_or_refuse_row(const client::received& record);
-  decoded<item> decode_first_source(const client::received& record);
+  decoded<item> decode_or_refuse_row(size_t source, const client::received& record);
+  decoded<item> decode_input(size_t source, const client::received& record);
+  std::optional<size_t> map_record(size_t source, const client::received& record,
+                                   const sql::row_mapper::item_sink& add);
+  int64_t time_of_dropped(size_t source, const client::received& record);
+  void open_tree();
   items join_streams();
   decoded<side_row> decode_side(size_t source, const client::received& record);
   [[nodiscard]] int64_t time_of_dropped(const sql::expression& time, size_t source,
@@ -106,13 +112,17 @@ private:
   const sql::plan& plan_;
   followed_tables* tables_;
   stream_schemas& schemas_;
-  std::vector<sql::row_reader> readers_; // of the sources that are inputs of the application
+  std::vector<sql::row_reader> readers_; // of the first sources, which are the application's inputs
   sql::row_mapper mapper_;
   sql::source_row row_; // the last that was read
   std::function<void()> on_first_record_;
   streams::topology app_;
   std::chrono::milliseconds grace_;
-  sql::row_reader trial_reader_; // for records at the gate, which the first source's warnings must not count
+  // -- with a tree ---
+  sql::memory_budget memory_{SIZE_MAX, ""}; // its operators store nothing
+  std::optional<sql::dataflow> operators_;
+  const sql::row_mapper::item_sink* add_ = nullptr; // for the record in hand
+  std::optional<size_t> unmatched_source_;
   sql::values group_input_;
 };
 

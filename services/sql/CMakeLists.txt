@@ -38,6 +38,7 @@ pessoa_library(pessoa_sql
     operators/grouping.cpp
     operators/join.cpp
     operators/key_index.cpp
+    operators/lookup.cpp
     operators/row_index.cpp
     operators/row_operator.cpp
     operators/scan.cpp
@@ -96,6 +97,7 @@ pessoa_library(pessoa_sql
     evaluator/typed_operations.cpp
     evaluator/array_cells.cpp
     planner/settled_types.cpp
+    planner/stream_shape.cpp
     planner/subscripts.cpp
     evaluator/composites.cpp
     evaluator/mixed_types.cpp

@@ -34,16 +34,33 @@ std::vector<client::topic_info> list_inputs(const query::planned_query& query,
   return out;
 }
 
-result<void> check_keeps_rows(const client::topic_info& input) {
+// The alias of a topic is the last part of its name, so the statement keeps its meaning.
+std::string advise_copy(const sql::plan& of, const std::string& topic) {
+  constexpr std::string_view prefix = "kept.";
+  std::set<size_t, std::greater<>> positions;
+  for (const auto& each : of.sources) {
+    if (each.topic != topic) continue;
+    if (each.is_table || each.reads_changes || std::ranges::count(topic, '.') > 1) return {};
+    positions.insert(each.position);
+  }
+  auto edited = of.statement;
+  for (const auto position : positions)
+    edited.insert(position, prefix);
+  const auto copy = joined(prefix, topic);
+  return joined(
+      "; or keep its records in a copy, with ", command_for("topic create", copy, "-c retention.ms=-1"),
+      " and these two statements: INSERT INTO \"", copy, "\" SELECT * FROM \"", topic, "\"; ", edited);
+}
+
+result<void> check_keeps_rows(const sql::plan& of, const client::topic_info& input) {
   if (!client::has_retention(input)) return {};
   return client::with_remedy(
       ec::invalid_config,
       joined("retention deletes old records of topic ", input.name, ", which a view would go on counting"),
-      is_compacted(input)
-          ? command_for("topic alter", input.name, "-c cleanup.policy=compact")
-          : joined(command_for("topic alter", input.name, "-c retention.ms=-1 -c retention.bytes=-1"),
-                   "; or, to take each record once as it comes, begin FROM with this topic, and use no "
-                   "nested form"));
+      command_for("topic alter", input.name,
+                  is_compacted(input) ? "-c cleanup.policy=compact"
+                                      : "-c retention.ms=-1 -c retention.bytes=-1")
+          + advise_copy(of, input.name));
 }
 
 // Replaced versions of its rows may still have a column that was renamed or dropped. An owner's rows have no others than those
@@ -72,7 +89,7 @@ bool passes(const client::error& why) { return !is_outdated(why) && !client::is_
 
 result<void> check_inputs(const query::planned_query& query) {
   for (size_t source = 0; source < query.topics.size(); ++source) {
-    PESSOA_CHECK(check_keeps_rows(query.topics[source]));
+    PESSOA_CHECK(check_keeps_rows(*query.plan, query.topics[source]));
     PESSOA_CHECK(check_columns(query.plan->sources[source], query.topics[source]));
   }
   return {};

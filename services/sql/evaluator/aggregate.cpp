@@ -55,6 +55,10 @@ bool keeps_all_inputs(const syntax& call) {
   return call.name.ends_with("_agg") || (call.is_distinct && (call.name == "sum" || call.name == "avg"));
 }
 
+bool keeps_values_of_rows(const syntax& call) {
+  return keeps_all_inputs(call) || (call.is_distinct && call.name == "count");
+}
+
 aggregate::function aggregate::function_of(const std::string& name) {
   using enum function;
   constexpr function functions[std::size(aggregate_names)] = {count, sum,  avg,  min,  max,  min,

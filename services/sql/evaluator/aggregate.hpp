@@ -26,6 +26,8 @@ inline constexpr const char* any_value_name = ",any value";
 bool is_aggregate(const syntax& node);
 // Whether the aggregate computes its result from the list of all inputs, as json_agg does.
 bool keeps_all_inputs(const syntax& call);
+// Whether its state grows with its inputs: it keeps them all, or the distinct ones.
+bool keeps_values_of_rows(const syntax& call);
 
 class aggregate {
 public:

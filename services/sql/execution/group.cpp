@@ -5,6 +5,7 @@
 #include "services/sql/evaluator/text_functions.hpp"
 #include "services/sql/execution/result_row.hpp"
 #include "services/sql/execution/row_reader.hpp"
+#include "services/sql/planner/operator_plan.hpp"
 #include "services/sql/values/comparison.hpp"
 #include "services/sql/values/value_codec.hpp"
 #include "services/types/local_days.hpp"
@@ -18,6 +19,33 @@ values results_of(const grouping_plan& of, const std::vector<accumulator>& total
   values out(of.totals.size());
   for (size_t i = 0; i < out.size(); ++i)
     out[of.totals[i].slot] = of.totals[i].of.result_of(totals.at(i));
+  return out;
+}
+
+// None if a filter leaves the group out.
+std::optional<values> result_in_tree(const tree_plan& tree, const row& group) {
+  values columns(tree.column_count);
+  const row in{columns.data()};
+  const auto& aggregate = std::get<aggregate_plan>(tree.behind_groups.front().of);
+  for (size_t i = 0; i < aggregate.key_columns.size(); ++i)
+    columns[aggregate.key_columns[i]] = group[0][i];
+  for (size_t i = 0; i < aggregate.totals.size(); ++i)
+    columns[aggregate.totals[i].column] = group[1][i];
+  if (aggregate.window) {
+    columns[aggregate.window_start] = group[2][0];
+    columns[aggregate.window_end] = group[2][1];
+  }
+  for (const auto& each : tree.behind_groups) {
+    if (const auto* filter = std::get_if<filter_plan>(&each.of);
+        filter != nullptr && !all_hold(filter->conditions, in))
+      return std::nullopt;
+    if (const auto* map = std::get_if<map_plan>(&each.of))
+      for (const auto& [column, value] : map->columns)
+        columns[column] = value.evaluate(in);
+  }
+  values out;
+  for (const auto column : tree.results)
+    out.push_back(as_spelt(columns[column]));
   return out;
 }
 
@@ -85,12 +113,15 @@ std::optional<values> group::result(const plan& of, window_bounds window) const 
   const value bounds[] = {time_value{window.start_ms * types::micros_per_ms},
                           time_value{window.end_ms * types::micros_per_ms}};
   const row in{keys.data(), results.data(), bounds};
+  if (of.tree) return result_in_tree(*of.tree, in);
   if (!all_hold(of.grouping->having, in)) return std::nullopt;
   return make_result(of, in);
 }
 
-bool group::satisfies_having(const grouping_plan& of) const {
-  return of.having.empty() || all_hold(of.having, {keys.data(), results_of(of, totals).data()});
+bool group::satisfies_having(const plan& of) const {
+  if (of.tree) return result(of, {}).has_value();
+  const auto& having = of.grouping->having;
+  return having.empty() || all_hold(having, {keys.data(), results_of(*of.grouping, totals).data()});
 }
 
 std::string group::key_as_json(const grouping_plan& of, window_bounds window) const {

@@ -31,7 +31,7 @@ struct group {
 
   // None if it fails HAVING.
   [[nodiscard]] std::optional<values> result(const plan& of, window_bounds window) const;
-  [[nodiscard]] bool satisfies_having(const grouping_plan& of) const;
+  [[nodiscard]] bool satisfies_having(const plan& of) const;
   // A JSON object of its keys, and of its window's start.
   [[nodiscard]] std::string key_as_json(const grouping_plan& of, window_bounds window) const;
   // For a message.

@@ -6,6 +6,7 @@
 #include "schema/remedies.hpp"
 #include "schema/row_headers.hpp"
 #include "services/sql/evaluator/similar_names.hpp"
+#include "services/sql/execution/memory_budget.hpp"
 #include "services/sql/parser/parser.hpp"
 #include "services/sql/planner/described_fields.hpp"
 #include "services/sql/values/comparison.hpp"

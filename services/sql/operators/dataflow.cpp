@@ -3,6 +3,7 @@
 #include "schema/base/assert.hpp"
 #include "services/sql/operators/clock_filter.hpp"
 #include "services/sql/operators/grouping.hpp"
+#include "services/sql/operators/lookup.hpp"
 #include "services/sql/operators/stateless.hpp"
 #include "services/sql/operators/top.hpp"
 
@@ -11,11 +12,16 @@ namespace pessoa::sql {
 dataflow::dataflow(const plan& of, memory_budget& memory, operator_hooks hooks, result_sink emit)
     : state_(of, memory, std::move(hooks)), emit_(std::move(emit)), scans_(of.sources.size()),
       root_(build(of.tree->root)) {
-  PESSOA_ASSERT(outer_rows_.empty() && !std::ranges::contains(scans_, nullptr));
+  PESSOA_ASSERT(outer_rows_.empty() && (of.takes_records || !std::ranges::contains(scans_, nullptr)));
   root_->send_to(*this);
 }
 
 operator_pointer dataflow::build(const operator_plan& node) {
+  if (const auto* join = std::get_if<join_plan>(&node.of); join != nullptr && state_.planned.takes_records) {
+    auto lookup = make_lookup(node, *join, state_);
+    lookup->attach(build(node.inputs.front()));
+    return lookup;
+  }
   std::vector<operator_pointer> inputs;
   for (const auto& each : node.inputs)
     inputs.push_back(build(each));
@@ -47,6 +53,8 @@ operator_pointer dataflow::build(const operator_plan& node) {
 
 // The operator below writes these columns for each row, and nothing else reads them afterwards.
 void dataflow::push(int64_t weight) {
+  if (const auto& grouping = state_.planned.grouping)
+    return emit_(make_group_input(*grouping, state_.in), weight);
   values result;
   result.reserve(state_.planned.tree->results.size());
   for (const auto column : state_.planned.tree->results)

@@ -11,7 +11,7 @@ namespace pessoa::sql {
 
 class dataflow final : private row_sink {
 public:
-  // Takes the values of tree_plan::results.
+  // Takes the values of tree_plan::results, or else the inputs of plan::grouping.
   using result_sink = std::function<void(values, int64_t weight)>;
 
   // `of` has a tree. It and `memory` outlive this.

@@ -24,6 +24,8 @@ struct row_failure {
   friend auto operator<=>(const row_failure&, const row_failure&) = default;
 };
 
+class row_table;
+
 struct operator_hooks {
   std::function<void(const row_failure&, int64_t weight)> on_failure; // the row is left out if it returns
   std::function<void()> on_work;                                      // between small pieces of work
@@ -33,6 +35,9 @@ struct operator_hooks {
   // -- of a query that ends ---
   std::function<void(size_t source)> read = {}; // must add the source's records, as long as they are wanted
   std::function<member_content(size_t source, const field&)> find_content = {};
+  // -- of a query that takes one record at a time ---
+  std::vector<const row_table*> tables = {};            // for the sources behind the first, if it joins them
+  std::function<void(size_t source)> on_unmatched = {}; // that table has no row with a key
 };
 
 // One run of a tree.

@@ -113,10 +113,6 @@ std::optional<expression> group_scope::resolve(const syntax& node) {
     return make_column(type::timestamp, 2, node.name == "window_end" ? 1 : 0);
   const auto text = to_text(node);
   if (is_aggregate(node)) {
-    if (node.is_distinct)
-      throw refusal{node.position,
-                    "a continuous query over a stream has no DISTINCT: its state would grow without end",
-                    "group by that column too, or run it as a SELECT that ends"};
     const auto& added =
         totals_.try_emplace(text, grouping_plan::total{{node, rows_}, totals_.size(), text}).first->second;
     return total_column(added.of, 1, added.slot, text);

@@ -1,4 +1,4 @@
-// The compiled tree of a query that ends, or of a view. services/sql/operators runs it, and has each operator's formula.
+// The compiled tree of a query. services/sql/operators runs it, and has each operator's formula.
 //
 // All operators share one array of columns, which is the first part of the row that expressions get. Numbers are indexes
 // into it (column_registry.hpp).
@@ -114,6 +114,9 @@ struct tree_plan {
   size_t column_count = 0;
   // One for each of plan::columns. A view's are followed by its usual key, and by its full key if that can differ.
   std::vector<size_t> results;
+  // Of a query that groups a stream: `root` gives the inputs of plan::grouping. This has the aggregate without its input, and
+  // then the filters and maps that make a result of each group.
+  std::vector<operator_plan> behind_groups = {};
 };
 
 } // namespace pessoa::sql

@@ -1,6 +1,7 @@
 // A checked statement, with everything compiled that running it needs. It holds no state.
 //
-// A query that ends, and a view, have a tree of operators (operator_plan.hpp). All others take one record at a time:
+// A query that ends, and a view, have a tree of operators (operator_plan.hpp). All others take one record at a time. Those
+// with nested forms have a tree for that too (stream_shape.hpp), and the rest have this shape:
 //
 //   record -> columns of its source -> filter -> joins -> where -> select list
 //                                                               -> group -> having -> select list
@@ -85,9 +86,11 @@ struct source_plan {
   std::optional<std::string> only_key = {}; // the filter passes no record whose _key has other bytes
   bool may_end_early = false;               // a LIMIT can be reached before its end
   // -- of a continuous query ---
-  std::set<std::string> value_members = {}; // of its star: those whose empty text is NULL
-  bool awaits_sample = false;               // it needs another plan as soon as the topic has a record
-  // -- without a tree, of all but the first ---
+  std::set<std::string> value_members = {};   // of its star: those whose empty text is NULL
+  size_t position = 0;                        // in the statement
+  std::optional<expression> window_time = {}; // of a stream in a tree, by its own columns
+  bool awaits_sample = false;                 // it needs another plan as soon as the topic has a record
+  // -- of a table or stream that is joined to each record of the first source ---
   bool is_left_join = false;
   expressions keys = {}, probe_keys = {}; // equal in pairs; the latter are of earlier sources
   expressions condition = {};             // has the equalities too
@@ -130,7 +133,7 @@ struct grouping_plan {
   std::vector<std::string> key_texts, key_names;
   std::optional<window_plan> window;
   std::vector<total> totals;
-  expressions having;
+  expressions having;     // without a tree
   std::string definition; // of its stored state
 };
 
@@ -160,12 +163,14 @@ struct plan {
   remedy_wording wording = remedy_wording::command;
   std::vector<source_plan> sources = {};
   std::shared_ptr<const tree_plan> tree = {};
-  // -- without a tree ---
+  bool takes_records = false; // with a tree: one at a time
+  // -- of a query that takes one record at a time ---
   std::optional<stream_join_plan> stream_join = {};
   expressions where = {};
   std::optional<grouping_plan> grouping = {};
   // -- of all ---
   std::vector<output_column> columns = {}; // with a tree, they have only their names
+  std::string statement = {};
   bool ends = false;
   bool only_lists = false; // it ends, and neither groups nor joins
   std::vector<std::string> warnings = {};
@@ -189,9 +194,9 @@ struct plan {
   }
   // Whether a continuous result replaces the earlier one with its key.
   [[nodiscard]] bool writes_table() const {
-    return tree || sources.front().is_table || (grouping && !grouping->window);
+    return is_view() || sources.front().is_table || (grouping && !grouping->window);
   }
-  [[nodiscard]] bool is_view() const { return tree && !ends; }
+  [[nodiscard]] bool is_view() const { return tree && !ends && !takes_records; }
 };
 
 } // namespace pessoa::sql

@@ -40,13 +40,13 @@ std::string name_tree_construct(const syntax& node) {
   if (node.has_over) return "OVER";
   if (is_unnest(node)) return node.name;
   if (node.is_operation(element_operation)) return "a subscript of an expression";
-  if (!is_aggregate(node) || !keeps_all_inputs(node)) return {};
+  if (!is_aggregate(node) || !keeps_values_of_rows(node)) return {};
   return node.name + (node.is_distinct ? " with DISTINCT" : "");
 }
 
 bool needs_tree(const statement& of, const plan_options& options) {
   if (of.select.empty() || of.target == "") return false; // a condition, or the select of a connector
-  if (options.now_micros || options.is_view || needs_view(of)) return true;
+  if (options.now_micros || options.is_view || has_nested_form(of)) return true;
   return !of.sources.empty() && plan_source(of.sources.front(), options).is_table
          && (of.sources.size() > 1 || is_grouped(of));
 }
@@ -128,7 +128,8 @@ source_plan plan_source(const source_syntax& topic, const plan_options& options)
           .is_compacted = is_compacted,
           .reads_changes = topic.read_as == reading::changes,
           .description = description,
-          .uses_description = description && !options.untyped_topics.contains(topic.topic)};
+          .uses_description = description && !options.untyped_topics.contains(topic.topic),
+          .position = topic.position};
 }
 
 std::optional<tree_construct> find_tree_construct(const statement& of) {
@@ -144,7 +145,7 @@ std::optional<tree_construct> find_tree_construct(const statement& of) {
   return std::nullopt;
 }
 
-bool needs_view(const statement& of) {
+bool has_nested_form(const statement& of) {
   return find_tree_construct(of) || has_key_alias(of)
          || std::ranges::any_of(clauses_of(of),
                                 [](const syntax* each) { return contains(*each, reads_clock); });
@@ -153,6 +154,7 @@ bool needs_view(const statement& of) {
 client::result<std::shared_ptr<const plan>> make_plan(statement parsed, const plan_options& options) {
   auto out = std::make_shared<plan>(plan{options.zone, options.wording});
   out->warnings = options.warnings;
+  out->statement = parsed.text;
   try {
     compile_statement(parsed, options, *out);
   } catch (refusal& why) {

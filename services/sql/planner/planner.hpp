@@ -30,8 +30,8 @@ struct tree_construct {
   std::string name;
 };
 std::optional<tree_construct> find_tree_construct(const statement& of);
-// Whether a continuous query with this statement can only run as a view, whatever its topics are.
-bool needs_view(const statement& of);
+// Whether a continuous query with this statement needs a tree, whatever its topics are.
+bool has_nested_form(const statement& of);
 
 // Error: invalid_argument, with the position and a form that works.
 client::result<std::shared_ptr<const plan>> make_plan(statement parsed, const plan_options& options);

@@ -73,9 +73,11 @@ public:
   tree_compiler(const logical_plan& tree, const plan_options& options, plan& out)
       : plan_(out), scope_(expressions_in(tree), options, out), compiler_(scope_.compiler()) {}
 
-  operator_plan run(const logical_plan& tree, const std::vector<syntax>& results,
-                    expressions& typed_results) {
+  operator_plan run(const logical_plan& tree, const std::vector<syntax>& results, expressions& typed_results,
+                    const std::map<size_t, syntax>& window_times) {
     auto out = compile(tree, {});
+    for (const auto& [source, time] : window_times)
+      plan_.sources[source].window_time = compiler_.compile_as(time, type::timestamp);
     for (const auto& each : results)
       typed_results.push_back(each.of == syntax::kind::star ? expression{} : scope_.compile_any(each));
     scope_.finish(plan_);
@@ -236,11 +238,27 @@ private:
       if (!first || !add_key(out, each, *first, source_of(node.inputs.back())))
         out.conditions.push_back(compiler_.compile_as(each, type::boolean));
     }
+    if (plan_.takes_records) index_table(node);
     if (node.join == join_kind::mark) {
       out.mark = node.results.front().id();
       scope_.define(node.results.front(), {.of = type::boolean});
     }
     return out;
+  }
+
+  // The table is read apart from the tree, so its keys read its own columns.
+  void index_table(const logical_plan& join) {
+    auto& table = plan_.sources[join.inputs.back().source];
+    table.is_left_join = join.join == join_kind::left;
+    for (const auto& each : join.conditions)
+      if (const auto first =
+              find_key_operand(each, producers_of(join.inputs.front()), producers_of(join.inputs.back()))) {
+        auto own = each.arguments[1 - *first];
+        for_each_part(own, [](syntax& part) { part.column_id.reset(); });
+        auto keys = compile_keys(own, each.arguments[*first], compiler_);
+        table.keys.push_back(std::move(keys.first));
+        table.probe_keys.push_back(std::move(keys.second));
+      }
   }
 
   // Returns whether equal keys prove the condition. Those of members are coarser than their equality.
@@ -282,7 +300,7 @@ private:
       scope_.define_as(each, key_column(out.keys.back().value, each.id()));
     }
     if (!node.window.empty()) {
-      out.window = compile_window(node.window.front().value, compiler_, !plan_.ends, plan_.warnings);
+      out.window = compile_window(node.window.front().value, compiler_, plan_.is_view(), plan_.warnings);
       out.window_start = node.window.front().id();
       out.window_end = node.window.back().id();
       for (const auto& each : node.window)
@@ -326,8 +344,9 @@ private:
 } // namespace
 
 operator_plan compile_tree(const logical_plan& tree, const plan_options& options, plan& out,
-                           const std::vector<syntax>& results, expressions& typed_results) {
-  return tree_compiler{tree, options, out}.run(tree, results, typed_results);
+                           const std::vector<syntax>& results, expressions& typed_results,
+                           const std::map<size_t, syntax>& window_times) {
+  return tree_compiler{tree, options, out}.run(tree, results, typed_results, window_times);
 }
 
 } // namespace pessoa::sql

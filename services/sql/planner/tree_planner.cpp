@@ -4,6 +4,7 @@
 #include "services/sql/planner/pruning.hpp"
 #include "services/sql/planner/pushdown.hpp"
 #include "services/sql/planner/result_keys.hpp"
+#include "services/sql/planner/stream_shape.hpp"
 #include "services/sql/planner/tree_compiler.hpp"
 #include "services/sql/planner/view_description.hpp"
 
@@ -57,8 +58,14 @@ void plan_tree(const statement& of, const plan_options& options, plan& out) {
   column_registry registry;
   auto query = binder{options, registry, out}.bind_statement(of);
   query.rows = push_down(std::move(query.rows), !out.ends);
+  const auto shape =
+      out.ends || options.is_view || has_key_alias(of) ? std::nullopt : find_stream_shape(query.rows, out);
+  out.takes_records = shape.has_value();
   std::optional<syntax> usual_key;
-  auto results = out.ends ? std::vector<syntax>{} : add_keys(of, query, registry, out, options, usual_key);
+  auto results =
+      out.is_view() ? add_keys(of, query, registry, out, options, usual_key) : std::vector<syntax>{};
+  if (shape && !shape->definition.empty() && shape->window_times.empty())
+    usual_key = derive_key(query.rows, registry, out, false).usual;
   for (size_t i = 0; i < query.results.size(); ++i) {
     const auto& each = query.results[i];
     out.columns.push_back({each.name, {}, each.is_star});
@@ -67,8 +74,9 @@ void plan_tree(const statement& of, const plan_options& options, plan& out) {
   out.only_lists = only_lists(query.rows, out);
   prune(query.rows, results);
   expressions typed_results;
-  tree->root =
-      compile_tree(query.rows, options, out, of.target ? results : std::vector<syntax>{}, typed_results);
+  tree->root = compile_tree(query.rows, options, out, of.target ? results : std::vector<syntax>{},
+                            typed_results, shape.value_or(stream_shape{}).window_times);
+  if (shape) split_at_groups(query.rows, *shape, *tree, out);
   if (of.target) out.results = describe_view(query.rows, query.results, typed_results, usual_key, out);
   tree->column_count = registry.size();
   for (const auto& each : results)

@@ -232,7 +232,7 @@ int run_statement(program::console& term, const sql_options& o, program::command
       return term.refuse(program::exit_usage,
                          "the results' schema has a local timestamp, which --time-zone would shift to UTC",
                          "leave out --time-zone, or give the field a timestamp type with a zone");
-  if (o.follows && query->plan->tree) return preview_view(*cluster, *query, continuous, plan, term);
+  if (o.follows && query->plan->is_view()) return preview_view(*cluster, *query, continuous, plan, term);
   if (query->plan->is_view())
     return run_stored_view(*cluster, *query, *schemas, *target, continuous, plan, term);
   return target || o.follows ? run_continuous(*cluster, *query, *schemas, target, continuous, plan, term)

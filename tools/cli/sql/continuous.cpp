@@ -34,7 +34,9 @@ constexpr size_t worker_memory_bytes_min = 16 << 20;
 
 bool has_closing_windows(const sql::plan& plan) { return plan.window() != nullptr; }
 
-bool joins_stream_with_tables(const sql::plan& plan) { return plan.sources.size() > 1 && !plan.stream_join; }
+bool joins_stream_with_tables(const sql::plan& plan) {
+  return plan.sources.size() > 1 && plan.sources.back().is_table;
+}
 
 // The grace of a window is event time, and may be days. A record that waits holds up its partition.
 std::chrono::milliseconds row_wait_of(const sql::plan& plan, const continuous_options& options) {
@@ -214,8 +216,9 @@ private:
                             .tombstone_text = "null",
                             .decoding = schemas_.of_results()};
     options.settings.log = [this](const std::string& line) { term_.log(line); };
-    for (size_t i = 0; i < (plan_.stream_join ? 2 : 1); ++i)
-      options.from.push_back(plan_.sources[i].topic);
+    for (const auto& each : plan_.sources)
+      if ((options.from.empty() || !each.is_table) && !std::ranges::contains(options.from, each.topic))
+        options.from.push_back(each.topic);
     sql::memory_budget memory{memory_bytes_, "or raise --memory"};
     auto& state = memory.open("the state of the preview", "run it as an INSERT, whose state is on disk");
     size_t counted = 0;
@@ -227,19 +230,19 @@ private:
       }
       watch(now.records_read, true);
       if (!term_.output_error().empty()) return {ec::storage_failed, term_.output_error()};
-      PESSOA_CHECK(check_partitions(options.from.size()));
+      PESSOA_CHECK(check_partitions(options.from));
       return check_tables();
     };
     return preview(topology_->application(), cluster_, options, term_, signals_);
   }
 
   // A preview has a task for each partition of its start.
-  client::result<void> check_partitions(size_t sources) {
+  client::result<void> check_partitions(const std::vector<std::string>& inputs) {
     if (steady_clock::now() - partitions_checked_at_ < 1s) return {};
     partitions_checked_at_ = steady_clock::now();
-    for (const auto& before : std::span{query_.topics}.first(sources))
-      if (const auto now = cluster_.topic(before.name);
-          now && now->partitions.size() > before.partitions.size())
+    for (const auto& before : query_.topics)
+      if (const auto now = cluster_.topic(before.name); now && std::ranges::contains(inputs, before.name)
+                                                        && now->partitions.size() > before.partitions.size())
         return sql::query_failure{ec::unknown_partition, "topic " + before.name + " has got more partitions",
                                   "start the preview again"}
             .why;

@@ -170,7 +170,7 @@ client::result<void> work(const client::cluster& cluster, const connect::worker_
 client::result<bool> prefers_view(const client::cluster& cluster, const sql::statement& parsed,
                                   const continuous_options& options) {
   if (options.earlier.is_view()) return true;
-  if (sql::needs_view(parsed) || parsed.sources.size() != 1) return false;
+  if (sql::has_nested_form(parsed) || parsed.sources.size() != 1) return false;
   const auto input = cluster.topic(parsed.sources.front().topic),
              output = cluster.topic(parsed.target.value());
   for (const auto* each : {&input, &output})
