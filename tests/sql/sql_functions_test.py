@@ -162,33 +162,58 @@ class Rules(SqlWorld):
             for join in "ON a.code = b.code", "ON a.one = b.one WHERE a.code = b.code":
                 self.assertEqual(self.column(f"SELECT count(*) FROM plain a JOIN {name} b {join}"), [7])
 
-    def record_rules(self, topic, suffix):
-        stages = {"version": 1, "stages": [{"inputs": ["t"], "outputs": []}], "statement": "1" + suffix}
-        self.table(f"sql-{topic}.topology", [("#stages", stages)])
+    def begin_under(self, release, statement, *flags):
+        """Its input t has one record."""
+        worker = self.insert(statement, *flags)
+        self.await_written("out", 1)
+        self.assertEqual(worker.stop(), 0)
+        self.pretend_release("sql-out", release)
 
-    def test_a_running_query_keeps_its_rules_and_a_new_one_has_the_next(self):
+    def later_result(self, record, statement, *flags):
+        """And whether the worker has named the earlier release."""
+        count = len(self.written("out"))
+        self.produce("t", [record])
+        worker = self.insert(statement, *flags)
+        result = self.await_written("out", count + 1)[-1][1]
+        self.assertEqual(worker.stop(), 0)
+        return list(result.values()), "began under release 0.5 or earlier" in worker.log()
+
+    def test_later_records_of_a_query_of_release_05_follow_the_reference(self):
         record = {"day": "2026-03-29", "n": 7}
         self.stream("t", [record])
-        self.record_rules("old", "; rules 2")
-        for topic, expected, suffix in (("old", [10, True, "8"], "; rules 2"), ("new", [9, False, 8], "; rules 3; rules 2")):
-            for _ in range(2):
-                self.produce("t", [record])
-                worker = self.spawn([BINARY, "sql", "--time-zone", "Europe/Berlin", f"INSERT INTO {topic} SELECT extract(hour from"
-                                     " day::date + interval '9 hours') AS h, n = '007' AS same, greatest(n, '8') AS g FROM t"])
-                results = self.await_written(topic, len(self.written("t")))
-                self.assertEqual(worker.stop(), 0)
-            self.assertEqual([list(value.values()) for _, value in results], [expected] * len(results))
-            self.assertEqual("keeps its rules" in worker.log(), topic == "old")
-            self.assertRegex(dict(self.written(f"sql-{topic}.topology"))["#stages"]["statement"], rf"^\d+{suffix}$")
-        self.record_rules("later", "; rules 200; rules 2")
+        query = ("INSERT INTO out SELECT extract(hour from day::date + interval '9 hours') AS h, greatest(n, '8') AS g FROM t "
+                 "WHERE code IS NULL OR code = '007'", "--time-zone", "Europe/Berlin")
+        self.begin_under("0.5", *query)
+        self.assertEqual([self.later_result(record, *query) for _ in range(2)], [([9, 8], True), ([9, 8], False)])
+        self.assertRegex(dict(self.written("sql-out.topology"))["#stages"]["statement"], r"^\d+; rules 3; rules 2$")
+        self.produce("t", [{**record, "code": 7}])
+        self.fails(1, "code has the number 7, which equals '007' only as a number", "sql", *query)
+
+    def test_later_results_of_a_query_of_release_04_drop_the_fraction_and_use_the_zone(self):
+        record = {"at": "2026-01-05T10:00:00Z", "qty": 7}
+        self.stream("t", [record])
+        query = "INSERT INTO out SELECT sum(qty::int) / 4 AS part, max(at::timestamptz)::text AS at FROM t", "--time-zone", "Europe/Berlin"
+        self.begin_under("0.4", *query)
+        self.assertEqual(self.later_result(record, *query), ([3, "2026-01-05T11:00:00+01:00"], True))
+
+    def test_a_query_of_an_earlier_release_has_no_sample_and_keeps_its_unknown_names(self):
+        self.stream("t", [{"a": "5", "b": "5", "gone": 1}])
+        statement = "INSERT INTO out SELECT a, a = b AS same, gone FROM t"
+        self.begin_under("0.5", statement)
+        self.ok("topic", "truncate", "t", "--yes")
+        self.assertEqual(self.later_result({"a": "5.00", "b": "5"}, statement)[0], ["5.00", False, None])
+        self.assertEqual(self.later_result({"a": "", "b": "5"}, statement)[0], ["", False, None])
+
+    def test_a_query_of_a_later_release_is_refused(self):
+        self.stream("t", [{"n": 1}])
+        stages = {"version": 1, "stages": [{"inputs": ["t"], "outputs": []}], "statement": "1; rules 200; rules 2"}
+        self.table("sql-later.topology", [("#stages", stages)])
         self.fails(1, "a later release", "sql", "INSERT INTO later SELECT n FROM t")
 
     @long_test
-    def test_a_constant_that_fails_a_query_that_ends_draws_a_warning_in_a_continuous_one(self):
+    def test_a_constant_that_is_like_a_date_fails_a_continuous_query(self):
         self.table("t", [("1", {"day": "2026-01-05", "note": "2 days"}), ("2", {"day": "2026/01/05", "note": "soon"})])
-        worker = self.insert("INSERT INTO out SELECT note FROM t WHERE day <> '5.1.2026'")
-        self.await_written("out", 2)
-        self.await_log(worker, "is a time, and '5.1.2026' is not")
+        self.fails(1, "is a time, and '5.1.2026' is not", "sql", "INSERT INTO out SELECT note FROM t WHERE day <> '5.1.2026'")
 
 
 if __name__ == "__main__":

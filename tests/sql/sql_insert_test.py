@@ -9,28 +9,35 @@ from world import BINARY, PATIENCE
 
 
 class Insert(SqlWorld):
+    def await_results(self, topic, expected):
+        """None for a key whose result is deleted."""
+        self.until(lambda: dict(self.written(topic)) == expected, f"{topic} has {expected}")
+
     def test_a_query_over_a_table_keeps_its_keys_and_deletes_rows(self):
-        self.table("people", [("1", {"name": "Ana", "land": "PT"}), ("1", {"name": "Ana", "land": "SE"}),
-                              ("2", {"name": "Bo", "land": "PT"}),
-                              ("3", {"name": "Cy", "land": "PT"}), ("3", None)])
+        self.table("people", [(key, {"name": name, "land": "PT"}) for key, name in (("1", "Ana"), ("2", "Bo"), ("3", "Cy"))])
         self.insert("INSERT INTO portuguese SELECT name FROM people WHERE land = 'PT'")
-        self.assertEqual(self.await_written("portuguese", 5),
-                         [("1", {"name": "Ana"}), ("1", None), ("2", {"name": "Bo"}), ("3", {"name": "Cy"}), ("3", None)])
+        self.await_results("portuguese", {"1": {"name": "Ana"}, "2": {"name": "Bo"}, "3": {"name": "Cy"}})
+        self.put("people", [("4", {"name": "Di", "land": "SE"}), ("1", {"name": "Ana", "land": "SE"}), ("3", None)])
+        self.await_results("portuguese", {"1": None, "2": {"name": "Bo"}, "3": None})
+        self.assertEqual(len(self.written("portuguese")), 5)
         self.assertEqual(self.column("SELECT name FROM portuguese"), ["Bo"])
 
     @long_test
     def test_a_row_that_is_skipped_as_bad_loses_its_result(self):
-        self.table("t", [("a", {"n": 2}), ("a", {"n": 0}), ("b", {"n": 3})])
+        self.table("t", [("a", {"n": 2})])
         self.insert("INSERT INTO out SELECT 6 / n::int AS x FROM t", "--on-bad-record", "dead-letter")
-        self.until(lambda: ("b", {"x": 2}) in self.written("out"), "the last row has its result")
-        self.assertEqual(self.written("out"), [("a", {"x": 3}), ("a", None), ("b", {"x": 2})])
-        self.assertEqual(self.written("sql-out.dead"), [("a", {"n": 0})])
+        self.await_results("out", {"a": {"x": 3}})
+        self.put("t", [("a", {"n": 0}), ("b", {"n": 3})])
+        self.await_results("out", {"a": None, "b": {"x": 2}})
+        self.assertEqual(len(self.await_written("sql-out.dead", 1)), 1)
+        self.assertIn(b"division by zero", self.ok("consume", "sql-out.dead", "-o", "start", "-e", "-f", "json").out)
 
     @long_test
     def test_a_failed_expression_is_not_called_a_failure_to_decode(self):
         self.table("t", [("a", {"n": 0})])
         for topic, select in ("copy", "6 / n::int"), ("total", "sum(6 / n::int)"):
-            self.fails(1, "offset 0: division by zero", "sql", f"INSERT INTO {topic} SELECT {select} AS x FROM t")
+            self.fails(1, "offset 0: division by zero", "sql", f"INSERT INTO {topic} SELECT {select} AS x FROM changes(t)")
+            self.await_log(self.insert(f"INSERT INTO view_{topic} SELECT {select} AS x FROM t"), "offset 0: division by zero")
 
     def test_a_new_or_changed_query_refuses_a_misspelt_member(self):
         self.stream("t", [{"id": 1, "amount": 1}, "no JSON", {"id": 2, "amounts": [2]}])
@@ -41,7 +48,8 @@ class Insert(SqlWorld):
                    "INSERT INTO out SELECT p.nmae FROM t JOIN people p ON p.id = t.id")
         self.assertNotIn(b"out", self.ok("topic", "list").out)
         # Only the last record has `amounts`, and none has a name like `note`.
-        statement = "INSERT INTO out SELECT amounts, note, Id IS NULL AS is_new FROM t"
+        self.fails(1, "no record of t has the member note", "sql", "INSERT INTO out SELECT amounts, note FROM t")
+        statement = "INSERT INTO out SELECT amounts, coalesce(note, '') AS note, Id IS NULL AS is_new FROM t"
         worker = self.insert(statement, "--on-bad-record", "skip")
         self.await_written("out", 2)
         self.assertEqual(worker.stop(), 0)
@@ -49,9 +57,8 @@ class Insert(SqlWorld):
 
         # A query that has begun goes on.
         self.produce("t", [{"notes": "none"}])
-        worker = self.insert(statement)
-        self.await_written("out", 3)
-        self.await_log(worker, "did you mean notes?")
+        self.insert(statement)
+        self.assertEqual(self.await_written("out", 3)[2][1], {"amounts": None, "note": "", "is_new": True})
 
     @long_test
     def test_the_names_of_a_new_query_are_checked_beyond_the_sample(self):
@@ -61,12 +68,49 @@ class Insert(SqlWorld):
         self.insert("INSERT INTO out SELECT amount FROM t WHERE amount > 0")
         self.await_written("out", 1)
 
-    def test_a_result_that_has_the_name_of_another_key_draws_a_warning(self):
-        self.table("t", [("1", {"land": "SE"})])
-        for topic, key in ("reshaped", "land"), ("plain", "1"):
-            worker = self.insert(f"INSERT INTO {topic} SELECT lower(land) AS land, count(*) AS n FROM t GROUP BY {key}")
-            self.await_written(topic, 1)
-            self.assertEqual("the result land differs from the GROUP BY key" in worker.log(), key == "land", worker.log())
+    def test_with_having_a_result_cannot_have_the_name_of_another_key(self):
+        self.stream("t", [{"land": "SE"}])
+        statement = "INSERT INTO {} SELECT lower(land) AS land, count(*) AS n FROM t GROUP BY {}"
+        self.fails(2, "the result land differs from the GROUP BY key", "sql", statement.format("out", "land HAVING count(*) > 0"))
+        for topic, groups, key in ("reshaped", "land", '{"land":"SE"}'), ("plain", "1 HAVING count(*) > 0", '{"land":"se"}'):
+            self.insert(statement.format(topic, groups))
+            self.assertEqual(self.await_written(topic, 1), [(key, {"land": "se", "n": 1})])
+
+    def test_an_inner_join_keeps_records_without_a_row_as_dead_letters(self):
+        """A key of NULL, and a row that fails the table's own conditions, make no record unmatched."""
+        self.stream("t", [{"id": 2}, {"id": None}, {"id": 3, "note": "x"}, {"id": 4}, {"id": 1}])
+        self.table("people", [(str(n), {"id": n, "land": land}) for n, land in ((1, "PT"), (2, "SE"), (4, "SE"))] + [("4", None)])
+        unmatched = [{"id": 3, "note": "x"}, {"id": 4}]
+        for topic, join, flags, results, letters in (
+                ("plain", "JOIN people p ON p.id = t.id", (), [2, 1], unmatched),
+                ("skips", "JOIN people p ON p.id = t.id", ("--on-bad-record", "skip"), [2, 1], unmatched),
+                ("in_on", "JOIN people p ON p.id = t.id AND p.land = 'PT'", (), [1], unmatched),
+                ("in_where", "JOIN people p ON p.id = t.id WHERE p.land = 'PT'", (), [1], unmatched),
+                ("filtered", "JOIN people p ON p.id = t.id WHERE t.id <> 3", (), [2, 1], unmatched[1:]),
+                ("drops", "JOIN people p ON p.id = t.id AND p.land = 'PT'", ("--drop-unmatched",), [1], []),
+                ("optional", "LEFT JOIN people p ON p.id = t.id", (), [2, None, 3, 4, 1], [])):
+            with self.subTest(topic):
+                worker = self.insert(f"INSERT INTO {topic} SELECT t.id FROM t {join}", *flags)
+                self.assertEqual([row["id"] for _, row in self.await_written(topic, len(results))], results)
+                self.assertEqual(worker.stop(), 0)
+                self.assertEqual([row for _, row in self.written(f"sql-{topic}.dead")], letters)
+        letter = json.loads(self.ok("consume", "sql-plain.dead", "-o", "start", "-n", "1", "-f", "json").out)
+        headers = {each["key"]: each["value"] for each in letter["headers"]}
+        self.assertEqual((headers["pessoa.topic"], headers["pessoa.offset"]), ("t", "2"))
+        self.assertIn("people", headers["pessoa.reason"])
+        self.assertNotIn(b"sql-drops.dead", self.ok("topic", "list").out)
+
+    def test_a_row_that_leaves_and_enters_the_conditions_of_its_table_still_counts_as_a_row(self):
+        self.stream("t", [{"id": 1}])
+        self.table("people", [("1", {"id": 1, "land": "PT"}), ("9", {"id": 9, "land": "PT"})])
+        self.insert("INSERT INTO out SELECT t.id, count(*) AS n FROM t JOIN people p ON p.id = t.id AND p.land = 'PT' GROUP BY 1")
+        self.await_results("out", {'{"id":1}': {"id": 1, "n": 1}})
+        for step, (row, count, letters) in enumerate((({"id": 1, "land": "SE"}, 1, 0), ({"id": 2, "land": "SE"}, 1, 1),
+                                                      ({"id": 1, "land": "PT"}, 2, 1), (None, 2, 2)), 1):
+            self.put("people", [("1", row)])
+            self.produce("t", [{"id": 1}, {"id": 9}])
+            self.await_results("out", {'{"id":1}': {"id": 1, "n": count}, '{"id":9}': {"id": 9, "n": step}})
+            self.assertEqual(self.written("sql-out.dead"), [(None, {"id": 1})] * letters)
 
     @long_test
     def test_records_without_a_row_are_counted(self):
@@ -128,11 +172,41 @@ class Insert(SqlWorld):
         self.assertIn("Porto", query.log())
 
     def test_a_group_that_ceases_to_satisfy_having_gets_a_tombstone(self):
-        self.stream("moves", [{"account": account, "n": n} for account, n in ((7, 1), ("7", 9), (None, 8), (7.0, -9), (7, -1), (7, 6))])
+        def move(*moves):
+            self.produce("moves", [{"account": account, "n": n} for account, n in moves])
+
+        self.stream("moves")
+        move((7, 1), ("7", 9), (None, 8), (3, 2))
         self.insert("INSERT INTO rich (id, total) SELECT account, sum(n) FROM moves GROUP BY account HAVING sum(n) > 5")
-        self.assertEqual(self.await_written("rich", 4), [('{"id":7}', {"id": 7, "total": 10}), ('{"id":null}', {"id": None, "total": 8}),
-                                                         ('{"id":7}', None), ('{"id":7}', {"id": 7, "total": 6})])
+        for moves, total in ((), 10), (((7.0, -9), (7, -1)), None), (((7, 6),), 6):
+            move(*moves)
+            self.await_results("rich", {'{"id":7}': total and {"id": 7, "total": total}, '{"id":null}': {"id": None, "total": 8}})
         self.assertEqual(self.column("SELECT total FROM rich ORDER BY 1"), [6, 8])
+
+    def test_a_running_aggregate_combines_records_and_is_exact_through_kills(self):
+        select = ("SELECT k, count(*) AS n, count(v) AS known, sum(v) AS total, avg(v) AS mean, min(v) AS low, max(v) AS high, "
+                  "bool_and(v > 0) AS positive, count(*) FILTER (WHERE v > 100) AS large FROM t GROUP BY k HAVING k > 0")
+        self.stream("t", partitions=3)
+        part = 20_000
+        for number in range(3):
+            records = [{"k": i % 5, "v": None if i % 7 == 0 else f"{i - 50}.{i % 100:02}"}
+                       for i in range(number * part, (number + 1) * part)]
+            self.produce("t", records[:part // 2])
+            worker = self.insert("INSERT INTO out " + select)
+            self.await_written("out", len(self.written("out")) + 1)
+            self.produce("t", records[part // 2:])
+            worker.process.kill()
+        self.insert("INSERT INTO out " + select)
+        self.await_results("out", {f'{{"k":{row["k"]}}}': row for row in self.select(select)})
+        counts = [row["n"] for key, row in self.written("out") if key == '{"k":1}']
+        self.assertEqual((counts, counts[-1]), (sorted(set(counts)), 3 * part // 5))
+        self.assertLess(len(counts), counts[-1] / 10)
+
+    def test_a_bad_record_adds_nothing_to_a_running_aggregate(self):
+        self.stream("t", [{"a": 1, "b": 1}, {"a": 10, "b": "x"}, {"a": 100, "b": 100}])
+        self.insert("INSERT INTO out SELECT count(*) AS n, sum(a) AS a, sum(b) AS b FROM t", "--on-bad-record", "dead-letter")
+        self.await_results("out", {"{}": {"n": 2, "a": 101, "b": 101}})
+        self.assertEqual(self.written("sql-out.dead"), [(None, {"a": 10, "b": "x"})])
 
     def test_bad_records_follow_the_policy_and_errors_behind_an_aggregate_stop(self):
         self.stream("t", [{"n": 1}, {"n": "n/a"}, {"n": -1}])
@@ -171,12 +245,11 @@ class Insert(SqlWorld):
 
     def test_a_quiet_worker_says_that_windows_remain_open(self):
         self.stream("t", [{"at": 1767607200}, {"at": 1767607201.5}])
-        statement = "INSERT INTO out SELECT window_end, count(*), count(typo) AS none FROM t GROUP BY tumble(at, '1 second')"
+        statement = "INSERT INTO out SELECT window_end, count(*) FROM t GROUP BY tumble(at, '1 second')"
         worker = self.insert(statement, "--grace", "0s")
         self.await_log(worker, "--close-when-idle")
-        self.assertIn("warning: typo is NULL", worker.log())
         self.assertEqual(self.await_written("out", 1),
-                         [('{"window_start":"2026-01-05T10:00:00Z"}', {"window_end": "2026-01-05T10:00:01Z", "count": 1, "none": 0})])
+                         [('{"window_start":"2026-01-05T10:00:00Z"}', {"window_end": "2026-01-05T10:00:01Z", "count": 1})])
         self.assertEqual(worker.stop(), 0)
         self.insert(statement, "--grace", "0s", "--close-when-idle", "200ms")
         self.assertEqual(len(self.await_written("out", 2)), 2)
@@ -246,13 +319,13 @@ class Insert(SqlWorld):
         self.assertEqual(worker.process.wait(PATIENCE), 4)
         self.assertRegex(worker.log(), "error: .*people")
 
-    def test_a_row_of_a_table_with_several_matches_is_bad(self):
+    def test_a_row_of_a_table_has_a_result_for_each_of_its_matches(self):
         self.table("people", [("1", {"land": "PT"})])
         self.table("cities", [("Porto", {"land": "PT"}), ("Faro", {"land": "PT"})])
-        self.fails(1, "topic people, partition 0, offset 0: .*the join gives 2 rows.*swap the tables, so that FROM begins with cities",
-                   "sql", "INSERT INTO out SELECT c._key FROM people p JOIN cities c ON c.land = p.land")
-        self.insert("INSERT INTO out SELECT c._key FROM cities c JOIN people p ON c.land = p.land")
-        self.assertEqual(sorted(key for key, _ in self.await_written("out", 2)), ["Faro", "Porto"])
+        self.insert("INSERT INTO pairs SELECT c._key AS city FROM people p JOIN cities c ON c.land = p.land")
+        self.await_results("pairs", {f'{{"people":"1","cities":"{city}"}}': {"city": city} for city in ("Faro", "Porto")})
+        self.insert("INSERT INTO out SELECT c._key AS city FROM cities c JOIN people p ON c.land = p.land")
+        self.await_results("out", {city: {"city": city} for city in ("Faro", "Porto")})
 
     def test_a_query_continues_after_a_restore(self):
         self.stream("t", [{"n": 1}])

@@ -24,10 +24,10 @@ class EmptyCells(SqlWorld):
         self.insert("INSERT INTO out SELECT id, amount * 2 AS twice FROM t WHERE length(amount) = 0")
         self.assertEqual(self.await_written("out", 1)[0][1], {"id": "2", "twice": None})
 
-    def test_a_reset_leaves_no_empty_key_beside_null(self):
-        """The record of its stages stands in for a query that began under the first rules."""
+    def test_a_new_query_leaves_no_empty_key_beside_null(self):
+        """An earlier result has empty text as its key, as those of release 0.4 have."""
         self.load()
-        self.table("sql-out.topology", [("#stages", {"version": 1, "stages": [{"inputs": ["t"], "outputs": []}], "statement": "1"})])
+        self.table("out", [('{"amount":""}', {"amount": "", "sum": None})])
         query = "INSERT INTO out SELECT amount, sum(amount) FROM t GROUP BY amount"
 
         def keys_after(count):
@@ -36,11 +36,8 @@ class EmptyCells(SqlWorld):
             self.assertEqual(worker.stop(), 0)
             self.ok("streams", "reset", "sql-out", "--yes")
             return keys, worker.log()
-        self.assertIn('{"amount":""}', keys_after(3)[0])
-        refused = self.insert(query)
-        self.until(lambda: refused.process.poll() is not None or len(self.written("out")) > 3, "the query decides")
-        self.assertRegex(refused.log(), '{"amount":""}(?s:.*)pessoa topic delete out --yes')
-        self.assertEqual(len(self.written("out")), 3)
+        self.fails(1, '{"amount":""}(?s:.*)pessoa topic delete out --yes', "sql", query)
+        self.assertEqual(len(self.written("out")), 1)
         self.insert(query.replace("out", "another", 1))
         self.await_written("another", 3)
         self.ok("topic", "delete", "out", "--yes")
@@ -62,17 +59,23 @@ class Spellings(SqlWorld):
         self.ok("produce", "t", "-f", "csv", stdin=b"id,qty,price,version,zip,label,at\n"
                 b"1,5,5.00,1.1,07,5,2026-01-05\n2,5,5,1.10,7,5.00,2026-01-05T01:00:00+01:00\n3,0,0.00,1.2,7,n/a,2026-01-06\n4,1,,1.2,7,,\n")
 
-    def test_a_join_of_tables_warns_if_it_takes_codes_for_numbers(self):
+    def check_counts(self, key, expected):
+        topic = f"out{len(self.workers)}"
+        worker = self.insert(f"INSERT INTO {topic} SELECT count(*) FROM t GROUP BY {key}")
+        self.until(lambda: sorted(row["count"] for row in dict(self.written(topic)).values()) == expected, f"{key} has {expected}")
+        self.assertEqual((worker.stop(), "warning" in worker.log()), (0, False), worker.log())
+
+    def test_a_join_of_tables_does_not_take_codes_for_numbers(self):
         self.table("a", [("1", {"v": "1.1"}), ("2", {"v": "2.0.1"})])
         self.table("b", [("1", {"v": "1.10"})])
-        self.await_log(self.insert("INSERT INTO out SELECT a.v FROM a JOIN b ON a.v = b.v"), "not all such text is a number")
+        self.fails(1, "(?s)the numbers in b.v are matched with a.v.*::text", "sql", "INSERT INTO out SELECT a.v FROM a JOIN b ON a.v = b.v")
+        self.insert("INSERT INTO out SELECT b.v FROM a LEFT JOIN b ON a.v::text = b.v::text")
+        self.assertEqual(dict(self.await_written("out", 2)), {"1": {"v": None}, "2": {"v": None}})
 
     @long_test
     def test_a_continuous_query_groups_the_spellings_of_a_time_together(self):
-        for topic, key, count in ("plain", "at", 3), ("times", "at::timestamptz", 3), ("texts", "at::text", 4):
-            worker = self.insert(f"INSERT INTO {topic} SELECT count(*) FROM t GROUP BY {key}")
-            self.assertEqual(len(dict(self.await_written(topic, 4))), count)
-            self.assertEqual((worker.stop(), "times in several forms" in worker.log()), (0, False))
+        for key, counts in ("at", [1, 1, 2]), ("at::timestamptz", [1, 1, 2]), ("at::text", [1, 1, 1, 1]):
+            self.check_counts(key, counts)
 
     def test_a_continuous_query_joins_them_as_one_value(self):
         spellings = "2026-01-05T00:00:00Z", "2026-01-05T01:00:00+01:00"
@@ -85,11 +88,9 @@ class Spellings(SqlWorld):
         self.assertEqual([value for _, value in self.await_written("named", 2)], [{"at": each, "name": "Monday"} for each in spellings])
         self.assertEqual({value["at"] for _, value in self.await_written("paired", 2)}, set(spellings))
 
-    def test_a_continuous_query_keeps_its_keys_and_says_so(self):
-        for topic, key, count in ("plain", "price", 4), ("numbers", "price::numeric", 3), ("texts", "price::text", 4):
-            worker = self.insert(f"INSERT INTO {topic} SELECT count(*) FROM t GROUP BY {key}")
-            self.assertEqual(len(dict(self.await_written(topic, 4))), count)
-            self.assertEqual((worker.stop(), "price is matched as text" in worker.log()), (0, topic == "plain"))
+    def test_a_continuous_query_groups_the_spellings_of_a_number_together(self):
+        for key, counts in ("price", [1, 1, 2]), ("price::numeric", [1, 1, 2]), ("price::text", [1, 1, 1, 1]), ("label", [1, 1, 1, 1]):
+            self.check_counts(key, counts)
 
 
 class Names(SqlWorld):
@@ -100,7 +101,8 @@ class Names(SqlWorld):
 
     def test_an_alias_does_not_silently_hide_a_member_in_group_by(self):
         self.stream("sales", [{"shop": "Porto", "region": "north"}, {"shop": "Braga", "region": "north"}])
-        self.await_log(self.insert("INSERT INTO out SELECT region AS shop FROM sales GROUP BY shop, region"), "choose another alias")
+        self.fails(1, "(?s)'shop' in GROUP BY is both an alias.*position", "sql",
+                   "INSERT INTO out SELECT region AS shop FROM sales GROUP BY shop, region")
 
 
 if __name__ == "__main__":

@@ -76,12 +76,14 @@ class Status(Reports):
         self.produce("orders", [{"shop": "Porto", "at": "2026-01-05T10:00:30Z"}])
         self.until(lambda: self.counts("sql-out") == (1, 0), "the record is late")
         self.assertEqual(worker.stop(), 0)
-        self.assertIn("dead-letter", self.await_finding("query sql-out has had 1 late record, .*the latest at")["remedy"])
+        self.assertIn("sql-out.dead", self.await_finding("query sql-out has had 1 late record, .*the latest at")["remedy"])
         self.assertIn("--grace", self.await_finding("query sql-out has had 2 unmatched records, .*the latest at")["remedy"])
         self.assertIn("unmatched:  2 records", self.text("describe", "sql-out"))
 
         self.produce("orders", [GOOD])
         self.await_finding("query sql-out has no workers")
+        self.put("sql-out._reports.changelog", [("latest/late", None)])  # as release 0.5 counts, without a time
+        self.await_finding("query sql-out has had 1 late record")
         self.put("sql-out._reports.changelog", [("latest/late", {"version": 1, "time": int(time.time() - 25 * 3600) * 1000})])
         self.assertEqual([kind for kind in ("late record", "unmatched record") if kind in str(self.findings())], ["unmatched record"])
 
@@ -243,13 +245,8 @@ class Counts(Reports):
         return worker
 
     @long_test
-    def test_a_late_record_is_located_in_its_source(self):
+    def test_a_late_record_is_located_exactly(self):
         worker = self.close_a_window("--on-bad-record", "skip")
-        self.await_log(worker, "late records: 1 so far, the last in topic orders, with the event time 2026-03-02T03:40:30.000Z")
-
-    @long_test
-    def test_a_late_record_with_a_dead_letter_is_located_exactly(self):
-        worker = self.close_a_window("--on-bad-record", "dead-letter")
         self.await_log(worker, "late records: 1 so far, the last in topic orders, partition 0, offset 2;")
 
     @long_test
@@ -319,12 +316,12 @@ class Counts(Reports):
 
         def table_counts():
             counts = self.describe("sql-out").get("counts") or {}
-            return [counts.get(name) for name in ("badRows", "withdrawnResults", "missingRows", "missingResults")]
+            return [counts.get(name) for name in ("badRecords", "withdrawnResults", "missingRows", "missingResults")]
 
         self.until(lambda: table_counts() == [1, 1, 1, 1], "a row and a result are missing")
         self.assertEqual(worker.stop(), 0)
         self.assertRegex(self.text("describe", "sql-out"),
-                         r"1 row turned bad, 1 withdrawn result\nmissing: +1 row, .*topic orders.*zero.*\nmissing: +1 result .*zero")
+                         r"1 bad record.* 1 withdrawn result\nmissing: +1 row, .*topic orders.*zero.*\nmissing: +1 result .*zero")
         self.insert(statement, "--on-bad-record", "skip")
         self.put("shops", [("1", {"id": 1, "share": 2})])
         self.put("orders", [("2", {"shop": 2, "amount": 4})])

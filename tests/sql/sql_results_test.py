@@ -19,7 +19,7 @@ AT = {"name": "at", "type": "timestamp", "zone": True}
 ORDERS = [ID, LAND, AMOUNT, PRIORITY, AT]
 BY_ID = [{"name": "id", "column": "id"}]
 ORDER = {"id": 1, "land": "PT", "amount": "10.50", "priority": "low", "at": "2026-01-05T10:00:30Z"}
-RESTART = "the description of a source has changed"
+RESTART = "the view reads its topics again: topic orders has another description"
 
 
 def key_of(number):
@@ -80,10 +80,6 @@ class Results(TableWorld):
         self.assertEqual(worker.process.wait(PATIENCE), 1, worker.log())
         return worker.log()
 
-    def begin_under_release_05(self, topic):
-        stages = {"version": 1, "stages": [{"inputs": ["orders"], "outputs": []}], "statement": "1; rules 2"}
-        self.table(f"sql-{topic}.topology", [("#stages", stages)])
-
 
 class Description(Results):
     def test_columns_have_the_types_of_what_is_written(self):
@@ -104,7 +100,8 @@ class Description(Results):
             "SELECT count(*) AS n, sum(amount) AS total, max(priority) AS top FROM orders"])
         self.assertEqual(computed["publisher"], "query sql-out0")
         for i, (text, column) in enumerate(expected.items()):
-            self.assertEqual(computed["columns"][i], renamed(column, f"c{i}"), text)
+            with self.subTest(text):
+                self.assertEqual(computed["columns"][i], renamed(column, f"c{i}"))
         self.assertEqual(star["columns"], [renamed(ID, "o.id"), *ORDERS[1:], {**ID, "bits": 64}])
         self.assertEqual((star.get("open"), star["key"]), (None, [{"name": "id", "column": "o.id"}]))
         self.assertEqual(joined["columns"], [renamed(nullable(column), "o." + column["name"]) for column in ORDERS])
@@ -114,7 +111,8 @@ class Description(Results):
 
     def check_keys(self, expected, *flags):
         for (select, key), found in zip(expected.items(), self.describe_all(expected, *flags)):
-            self.assertEqual(None if "key" not in found else [tuple(member.values()) for member in found["key"]], key, select)
+            with self.subTest(select):
+                self.assertEqual(None if "key" not in found else [tuple(member.values()) for member in found["key"]], key)
 
     def test_the_key_names_the_columns_with_its_values(self):
         self.described("orders", ORDERS, [ORDER])
@@ -152,11 +150,11 @@ class Description(Results):
 
     def test_a_refused_statement_and_a_second_query_leave_the_description(self):
         self.described("orders", ORDERS, [ORDER])
-        first = self.insert("INSERT INTO totals SELECT sum(amount) AS total FROM orders")
+        first = self.insert("INSERT INTO totals SELECT sum(amount) AS total FROM changes(orders)")
         self.await_written("totals", 1)
-        self.fails(1, "another statement", "sql", "INSERT INTO totals SELECT sum(amount) AS other FROM orders")
+        self.fails(1, "another statement", "sql", "INSERT INTO totals SELECT sum(amount) AS other FROM changes(orders)")
         self.end([first])
-        statement = "INSERT INTO totals SELECT count(*) AS n FROM orders"
+        statement = "INSERT INTO totals SELECT count(*) AS n FROM changes(orders)"
         second = self.insert(statement, "--name", "second")
         self.await_log(second, "and start this again")
         self.end([second])
@@ -171,12 +169,9 @@ class Description(Results):
         join = " FROM orders o LEFT JOIN notes n ON n.id = o.id"
         self.assertEqual(self.select("SELECT *" + join), [{"o.id": 1, "n.id": None, "n.land": None}])
         self.assertEqual(self.select("SELECT n.*" + join), [{"id": None, "land": None}])
-        self.begin_under_release_05("old")
-        for topic in "old", "new":
-            self.insert(f"INSERT INTO {topic} SELECT o.id AS number, n.*" + join)
-        self.await_rows("new", {"number": 1, "id": None, "land": None})
-        self.await_rows("old", {"number": 1})
-        self.assertEqual(self.description("old")["columns"], self.description("new")["columns"])
+        self.insert("INSERT INTO out SELECT o.id AS number, n.*" + join)
+        self.await_rows("out", {"number": 1, "id": None, "land": None})
+        self.assertEqual(self.names("out"), ["number", "id", "land"])
 
     def test_an_unmatched_record_of_a_stream_has_null_too(self):
         self.stream("clicks", ['{"id":1}'])
@@ -214,8 +209,6 @@ class ChangedSource(Results):
         self.assertEqual(self.written("out"), before)
 
         self.assertIn("write its new name", said)
-        for command in re.findall(r"pessoa ([^;\n]* --yes)", said):
-            self.ok(*command.split())
         self.insert(statement.replace("amount", "net"))
         self.await_rows("out", {"total": 35})
 
@@ -250,18 +243,16 @@ class ChangedSource(Results):
         self.await_rows("out", {"id": 1})
         self.assertEqual(self.names("out"), ["id"])
 
-    def test_a_query_of_an_earlier_release_only_warns(self):
-        self.begin_under_release_05("out")
-        worker = self.begin("INSERT INTO out SELECT sum(amount) AS total FROM orders", {"total": 30})
+    def test_a_query_of_release_05_stops_at_a_renamed_column_too(self):
+        statement = "INSERT INTO out SELECT amount FROM changes(orders)"
+        self.end([self.begin(statement, {"amount": "10.00"}, {"amount": "20.00"})])
+        self.pretend_release("sql-out", "0.5")
+        worker = self.insert(statement)
+        self.put_rows("orders", {"id": 3, "amount": "5.00"})
+        self.await_written("out", 3)
         self.rename_amount()
-        self.await_rows("out", {"total": None})
-        self.assertRegex(worker.log(), "warning: topic orders no longer has the column amount")
-        self.end([worker])
-        self.assertIn("start over with", worker.log())
-        for command in re.findall(r"pessoa ([^;\n]* --yes)", worker.log()):
-            self.ok(*command.split())
-        self.insert("INSERT INTO out SELECT sum(net) AS total FROM orders")
-        self.await_rows("out", {"total": 35})
+        self.assertIn("topic orders no longer has the column amount", self.await_failure(worker))
+        self.assertEqual(len(self.written("out")), 3)
 
     def test_a_chain_follows_an_added_column_and_stops_at_a_renamed_one(self):
         first = self.begin("INSERT INTO out SELECT * FROM orders", {"id": 1, "amount": "10.00"}, {"id": 2, "amount": "20.00"})
@@ -328,7 +319,7 @@ class ThreeNodes(Results):
             self.await_rows("out", {"total": 1 + number})
             node.process.send_signal(signal.SIGCONT)
             self.ok("cluster", "health", "-e")
-        self.assertEqual(worker.log().count(RESTART), 3, worker.log())
+        self.assertEqual([row["total"] for _, row in self.written("out")], [1, 2, 3, 4])
         self.end([worker])
 
 

@@ -111,11 +111,11 @@ class Orders(SqlWorld):
 
 
 class Ordering(SqlWorld):
-    def test_a_continuous_query_warns_and_goes_on(self):
+    def test_a_continuous_query_fails_and_its_printed_conversion_works(self):
         self.stream("t", [{"total": "$9.75"}, {"total": "$4,196.00"}])
-        worker = self.insert("INSERT INTO out SELECT total FROM t WHERE total > '$5.00'")
-        self.await_log(worker, "total has amounts such as '$9.75'")
-        self.assertEqual(self.await_written("out", 1)[0][1], {"total": "$9.75"})
+        said = self.fails(1, r"total has amounts such as '\$9.75'", "sql", "INSERT INTO out SELECT total FROM t WHERE total > '$5.00'").err
+        self.insert(f"INSERT INTO out SELECT total FROM t WHERE {re.search('write (.*?::numeric)', said.decode())[1]} > 5")
+        self.assertEqual([row["total"] for _, row in self.await_written("out", 2)], ["$9.75", "$4,196.00"])
 
 
 if __name__ == "__main__":

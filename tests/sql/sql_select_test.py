@@ -43,7 +43,7 @@ REFUSED = [
     ("SELECT count(*) FROM orders GROUP BY ^hop(at, '1 min', '5 min')", "every =>"),
     ("SELECT ^tumble(at, '1 s') FROM orders GROUP BY 1", "window_start"),
     ("INSERT INTO out SELECT ^now() FROM orders", "WHERE"),
-    ("INSERT INTO out SELECT ^count(DISTINCT id) FROM orders", "DISTINCT"), ("INSERT INTO out SELECT id ^+ 1 FROM orders", "AS"),
+    ("INSERT INTO out SELECT id ^+ 1 FROM people", "AS"), ("INSERT INTO out SELECT id ^+ 1 FROM orders", "AS"),
     ("INSERT INTO out SELECT count(*) FROM people GROUP BY ^session(at, '1 s')", "tumble or hop"),
     ("INSERT INTO orders SELECT * FROM ^orders", "own results"),
     ("INSERT INTO out ^VALUES (1)", "pessoa produce"), ("INSERT INTO out SELECT id FROM orders ON ^CONFLICT DO NOTHING", "leave it out")]

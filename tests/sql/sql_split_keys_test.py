@@ -1,5 +1,6 @@
 """Readers of a table that librdkafka has written, alone or together with a producer that hashes keys otherwise."""
 import json
+import re
 import subprocess
 import unittest
 
@@ -39,23 +40,33 @@ class SplitKeys(SqlWorld):
         self.ok("topic", "copy", "t", "new")
         self.assertEqual(self.column("SELECT count(*) FROM new"), [0])
 
-    def test_a_continuous_query_stops_before_its_count_is_wrong(self):
+    def check_stalled(self):
+        def described():
+            return self.ok("streams", "describe", "sql-out").out.decode()
+
+        self.until(lambda: "stalled" in described() and re.search(SPLIT, described()), "the view names the key")
+        self.assertEqual([value for _, value in self.written("out")], [{"n": ROWS}])
+
+    def test_a_view_stalls_before_its_count_is_wrong(self):
         worker = self.insert(COUNT)
         self.await_count(ROWS)
         self.assertEqual(worker.stop(), 0, worker.log())
-        self.ok("consume", "sql-out.rows.changelog", "--latest")
         self.delete_with_another_hash()
-        self.fails(1, SPLIT, "sql", COUNT)
+        self.await_log(self.insert(COUNT), "pessoa topic copy t NEW")
+        self.check_stalled()
 
     @long_test
-    def test_workers_that_share_the_partitions_stop(self):
-        workers = [self.insert(COUNT, "--state-dir", self.path(name)) for name in "ab"]
+    def test_so_does_its_standby_when_it_takes_over(self):
+        first = self.insert(COUNT, "--state-dir", self.path("a"))
         self.await_count(ROWS)
-        self.until(lambda: self.ok("streams", "describe", "sql-out", "--output", "json").json()["workers"] == 2, "both have tasks")
+        second = self.insert(COUNT, "--state-dir", self.path("b"))
+        self.await_log(second, "stands by")
         self.delete_with_another_hash()
-        for worker in workers:
-            self.assertEqual(worker.process.wait(PATIENCE), 1, worker.log())
-            self.assertRegex(worker.log(), SPLIT)
+        self.check_stalled()
+        first.process.kill()
+        self.await_log(second, "has 1 task")
+        self.await_log(second, "pessoa topic copy t NEW")
+        self.check_stalled()
 
     def test_a_query_that_joins_the_table_stops(self):
         self.stream("s", [{"id": "k1"}])

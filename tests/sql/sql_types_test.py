@@ -2,7 +2,6 @@
 import json
 import re
 import unittest
-from decimal import Decimal
 from pathlib import Path
 
 from table_world import TableWorld
@@ -17,7 +16,6 @@ def enum(*labels):
 PRIORITY = enum("low", "medium", "high")
 INTEGER = {"type": "integer", "bits": 32}
 PADDED = {"type": "text", "length": 4, "padded": True}
-RESTART = "the description of a source has changed"
 
 
 class Types(TableWorld):
@@ -85,7 +83,8 @@ class Continuous(Types):
     def test_a_former_name_that_older_records_have_is_not_read_silently(self):
         self.table("t", [("a", {"amount": 1}), ("a", {"total": 1})])
         self.describe("t", total=INTEGER)
-        self.await_log(self.insert("INSERT INTO out SELECT sum(amount) AS n FROM t"), "amount is no column of topic t")
+        for source, error in ("t", "topic t has no column 'amount'"), ("changes(t)", "amount is no column of topic t"):
+            self.fails(1, error, "sql", f"INSERT INTO out SELECT sum(amount) AS n FROM {source}")
 
     def test_keys_go_by_type_in_groups_and_joins_also_after_a_restart(self):
         def sales(*rows):
@@ -103,7 +102,6 @@ class Continuous(Types):
         self.end([worker])
         sales(("1.1", "5", "AB"))
         self.insert(statement)
-        self.await_written("out", 3)
         self.await_rows("out", *({"code": code, "price": "5.00", "pad": "AB  ", "n": n} for code, n in (("1.1", 2), ("1.10", 1))))
 
     def test_a_join_of_streams_goes_by_type(self):
@@ -116,11 +114,13 @@ class Continuous(Types):
         self.await_groups({"sql-out": 1})
         self.assertEqual(sorted(row["code"] for _, row in self.await_written("out", 2)), ["1.1", "2"])
 
-    def test_it_tells_of_misfits(self):
-        self.twins("t", [(5,), ("5.5",)], qty=INTEGER)
-        worker = self.insert("INSERT INTO out SELECT qty / 2 AS half FROM t")
-        self.assertEqual([row["half"] for _, row in self.await_written("out", 2)], [2, Decimal("2.75")])
-        self.await_log(worker, "are read as without one: 1 so far")
+    def test_a_misfit_is_a_bad_record(self):
+        self.twins("t", [(5,), ("5.5",), (8,)], qty=INTEGER)
+        statement = "INSERT INTO out SELECT qty / 2 AS half FROM t"
+        self.fails(1, "offset 1: qty is '5.5', which does not fit its described type integer", "sql", statement)
+        self.insert(statement, "--on-bad-record", "dead-letter")
+        self.assertEqual([row["half"] for _, row in self.await_written("out", 2)], [2, 4])
+        self.assertEqual(self.await_written("sql-out.dead", 1), [(None, {"qty": "5.5"})])
 
     def test_an_added_label_fits_the_state_and_another_order_does_not(self):
         self.priorities("low", "high", a="high", b="low")
@@ -156,14 +156,17 @@ class Continuous(Types):
         self.put("t", [("b", None), ("a", None)])
         self.await_rows("most", {"most": "medium"})
 
-    def test_a_key_of_another_type_does_not_fit_the_state(self):
+    def test_a_key_of_another_type_fits_a_view_and_not_the_state_of_a_stream(self):
         self.table("t", [("a", {"code": "5"}), ("b", {"code": "5.0"})])
         self.describe("t", code="text")
-        statement = "INSERT INTO out SELECT count(*) AS n FROM t GROUP BY code"
+        statement = "INSERT INTO out SELECT count(*) AS n FROM changes(t) GROUP BY code"
         worker = self.insert(statement)
-        self.await_rows("out", {"n": 1}, {"n": 1})
+        self.insert("INSERT INTO present SELECT count(*) AS n FROM t GROUP BY code")
+        for topic in "out", "present":
+            self.await_rows(topic, {"n": 1}, {"n": 1})
         self.describe("t", code="decimal")
         said = self.await_failure(worker)
+        self.await_rows("present", {"n": 2})
         self.assertIn("the key code was stored for described text, and now has described numbers", said)
         self.start_over(said)
         self.insert(statement)
@@ -208,21 +211,30 @@ class Continuous(Types):
 
     def test_a_query_without_results_takes_a_late_description(self):
         self.priorities()
-        worker = self.insert("INSERT INTO out SELECT max(p) AS most FROM changes(t)")
+        worker = self.insert("INSERT INTO out SELECT max(p) AS most, count(*) AS n FROM changes(t)")
         self.await_groups({"sql-out": 1})
         self.describe("t", p=PRIORITY)
         self.put("t", [("a", {"p": "high"}), ("b", {"p": "medium"})])
-        self.assertEqual([row["most"] for _, row in self.await_written("out", 2)], ["high", "high"])
-        self.assertIn(RESTART, worker.log())
-        self.assertNotIn("start over", worker.log())
+        self.await_rows("out", {"most": "high", "n": 2})
+        self.assertNotRegex(worker.log(), "start over|another statement")
 
-    def test_a_query_of_release_05_keeps_its_rules_and_says_so(self):
-        self.priorities("low", "medium", "high", a="high", b="medium")
-        stages = {"version": 1, "stages": [{"inputs": ["t"], "outputs": []}], "statement": "1; rules 2"}
-        self.table("sql-out.topology", [("#stages", stages)])
-        worker = self.insert("INSERT INTO out SELECT max(p) AS most FROM t")
-        self.await_rows("out", {"most": "medium"})
-        self.assertRegex(worker.log(), "began under an earlier release.* description of topic t.*enums sort as text")
+    def test_an_aggregate_of_release_05_goes_on_without_the_description_and_says_so(self):
+        self.priorities(a="high", b="medium")
+        statement = "INSERT INTO out SELECT max(p) AS most, count(*) AS n FROM changes(t)"
+        worker = self.insert(statement)
+        self.await_rows("out", {"most": "medium", "n": 2})
+        self.end([worker])
+        self.pretend_release("sql-out", "0.5")
+        self.describe("t", p=PRIORITY)
+        for count in 3, 4:
+            self.put("t", [("c", {"p": "high"})])
+            worker = self.insert(statement)
+            self.await_rows("out", {"most": "medium", "n": count})
+            self.end([worker])
+            self.assertIn("enums sort as text", worker.log())
+        self.start_over(worker.log())
+        self.insert(statement)
+        self.await_rows("out", {"most": "high", "n": 4})
 
 
 if __name__ == "__main__":

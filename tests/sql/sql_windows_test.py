@@ -1,4 +1,4 @@
-"""Windows of SQL and of the flags: local days, the rules of earlier releases, late records and open transactions."""
+"""Windows of SQL and of the flags: local days, late records and open transactions."""
 import json
 import unittest
 from collections import Counter
@@ -7,11 +7,11 @@ from zoneinfo import ZoneInfo
 
 from sql_world import SqlWorld
 from tier import is_short_tier, long_test
-from world import BINARY, PATIENCE
+from world import PATIENCE
 
 BERLIN = ("--time-zone", "Europe/Berlin")
 PROMPT = ("--grace", "0s", "--wait-after-idle", "0s")
-SALES = [{"at": f"2026-01-0{at}:00+01:00", "n": ""} for at in ("5T23:30", "6T00:30", "6T12:00", "9T12:00")]
+SALES = [{"at": f"2026-01-0{at}:00+01:00"} for at in ("5T23:30", "6T00:30", "6T12:00", "9T12:00")]
 DAILY = ("--from", "t", "--time", "value->>'at'", "--key", "'all'", "--count", "count", *PROMPT)
 SECOND = 1767607200
 
@@ -53,20 +53,23 @@ class Days(SqlWorld):
         self.assertEqual(self.counts("local"), [1, 2])
         self.assertIn("keeps its windows, which begin at midnight in Europe/Berlin", worker.log())
 
-    def test_a_running_query_keeps_its_rules_and_a_new_one_has_the_current(self):
-        query = "SELECT n, count(*), sum(1) / 4 AS part, sum(n) FROM t GROUP BY n, tumble(at, '1 day')"
+    def test_a_continuous_query_has_the_days_of_its_zone(self):
+        self.stream("t", SALES)
+        self.insert("INSERT INTO out SELECT count(*) FROM t GROUP BY tumble(at, '1 day')", *BERLIN, *PROMPT)
+        self.assertEqual(self.counts("out"), [1, 2])
+
+    def test_the_days_of_release_04_go_on_only_as_hours(self):
+        """Its days were windows of 24 hours."""
+        statement = "INSERT INTO out SELECT count(*) FROM t GROUP BY tumble(at, '{}')"
         self.stream("t", SALES[:3])
-        self.table("sql-old.topology", [("#stages", {"version": 1, "stages": [{"inputs": ["t"], "outputs": []}], "statement": "1"})])
-        for topic in "old", "new":
-            worker = self.spawn([BINARY, "sql", *BERLIN, *PROMPT, f"INSERT INTO {topic} {query}"])
-            self.await_written(topic, 1)
-            self.assertEqual(worker.stop(), 0)
+        worker = self.insert(statement.format("24 hours"), *BERLIN, *PROMPT)
+        self.await_written("out", 1)
+        self.assertEqual(worker.stop(), 0)
+        self.pretend_release("sql-out", "0.4")
         self.produce("t", SALES[3:])
-        for topic, expected in (("old", [["", 2, 0.5, None], ["", 1, 0.25, None]]), ("new", [[None, 1, 0, None], [None, 2, 0, None]])):
-            worker = self.insert(f"INSERT INTO {topic} {query}", *BERLIN, *PROMPT)
-            self.assertEqual([list(value.values()) for _, value in self.await_written(topic, 2)], expected)
-            self.assertEqual("keeps its windows" in worker.log(), topic == "old")
-            self.assertNotIn("another statement", worker.log())
+        self.fails(1, "(?s)begin at midnight UTC.*'24 hours'", "sql", statement.format("1 day"), *BERLIN, *PROMPT)
+        self.insert(statement.format("24 hours"), *BERLIN, *PROMPT)
+        self.assertEqual(self.counts("out"), [2, 1])
 
     @long_test
     def test_a_running_application_keeps_its_windows(self):
@@ -94,7 +97,7 @@ class Lateness(SqlWorld):
         queries = {"sums": "SELECT count(*) FROM t GROUP BY tumble(at, '1 s')",
                    "pairs": "SELECT t.id FROM t LEFT JOIN u ON u.id = t.id AND u.at BETWEEN t.at AND t.at + interval '1 s'"}
         for topic, query in queries.items():
-            self.insert(f"INSERT INTO {topic} {query}", *PROMPT, "--on-bad-record", "dead-letter")
+            self.insert(f"INSERT INTO {topic} {query}", *PROMPT)
             self.await_written(topic, 1)
         late = json.dumps({"id": 4, "at": SECOND, "unused": True})
         self.put("t", [{"key": "k", "value": late, "timestamp": 5, "headers": [{"key": "trace", "value": "x"}]},
@@ -108,21 +111,18 @@ class Lateness(SqlWorld):
             self.assertIn("left out for their size", large[2]["pessoa.reason"])
         self.assertEqual(self.records("pairs", 2)[1], ("match", '{"id":3}', {}))
 
-    def test_a_letter_has_the_original_although_its_worker_began_beside_one_without_letters(self):
+    def test_a_late_record_has_one_letter_under_every_policy_and_through_a_kill(self):
         self.stream("t", [{"at": SECOND}, {"at": SECOND + 10}])
-        query, late = ("INSERT INTO out SELECT count(*) FROM t GROUP BY tumble(at, '1 s')", *PROMPT), {"at": SECOND}
-        earlier = self.insert(*query)
-        self.await_written("out", 1)
-        self.insert(*query, "--on-bad-record", "dead-letter")
-        self.until(lambda: "#provenance" in dict(self.written("sql-out.topology")), "the key in the topology")
-        self.assertEqual(earlier.stop(), 0)
-        self.produce("t", [late])
-        self.until(lambda: self.letter_places() == ["t"], "a dead letter with the input's place")
+        for count, policy in enumerate(("stop", "skip", "dead-letter"), 1):
+            worker = self.insert("INSERT INTO out SELECT count(*) FROM t GROUP BY tumble(at, '1 s')", *PROMPT, "--on-bad-record", policy)
+            self.await_written("out", 1)
+            self.produce("t", [{"at": SECOND, "policy": policy}])
+            letters = self.records("sql-out.dead", count)
+            worker.process.kill()
+        self.assertEqual([(json.loads(value)["policy"], headers["pessoa.offset"]) for _, value, headers in letters],
+                         [("stop", "2"), ("skip", "3"), ("dead-letter", "4")])
+        self.assertEqual([value for _, value in self.written("out")], [{"count": 1}])
         self.assertNotIn(b"#provenance", self.ok("streams", "describe", "sql-out").out)
-
-    def letter_places(self):
-        found = map(json.loads, self.run_command("consume", "sql-out.dead", "-o", "start", "-e", "-f", "json").out.splitlines())
-        return [one["value"] for each in found for one in each["headers"] if one["key"] == "pessoa.topic"]
 
     def test_a_partition_behind_an_open_transaction_is_not_idle(self):
         self.stream("t", partitions=2)

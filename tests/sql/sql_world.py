@@ -1,5 +1,6 @@
 """A world with one node, for `pessoa sql`."""
 import json
+import re
 import subprocess
 from decimal import Decimal
 
@@ -53,6 +54,14 @@ class SqlWorld(StreamWorld):
     def insert(self, statement, *flags):
         """A killed worker's session ends soon."""
         return self.spawn([BINARY, "sql", "--client-config", "session.timeout.ms=2000", *flags, statement])
+
+    def pretend_release(self, application, release):
+        """Gives a stopped query the record of its stages that release 0.4 or 0.5 leaves: their rules, and neither types nor samples."""
+        stages = json.loads(self.ok("consume", f"{application}.topology", "--latest", "-f", "%k %v\n").out.decode()
+                            .partition("#stages ")[2].partition("\n")[0])
+        del stages["types"]
+        stages["statement"] = re.sub(";.*", {"0.4": "", "0.5": "; rules 2"}[release], stages["statement"])
+        self.put(f"{application}.topology", [("#stages", stages)])
 
     def written(self, topic):
         """Its committed keys and parsed values, one partition after the other; nothing while it does not exist."""
