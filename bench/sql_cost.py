@@ -15,7 +15,7 @@ from continuous_cases import CASES
 from flink_cost import compare_with_flink
 from select_cost import compare_selects
 from sql_processes import one_node
-from view_cost import measure_views
+from view_cost import measure_views, running
 from world import BINARY, World
 
 SHOPS, START_MS, WINDOW_MS = 100, 1_767_607_200_000, 60_000
@@ -28,7 +28,7 @@ QUERIES = {
 TABLE_QUERIES = {
     "join of tables": "SELECT o.id, o.cents, s.land FROM latest(orders) o JOIN shops s ON s.name = o.shop",
     "sum of a table": "SELECT shop, count(*) AS n, sum(cents) AS total FROM latest(orders) GROUP BY 1",
-    "sum of a join": "SELECT s.land, sum(o.cents) AS total FROM latest(orders) o JOIN shops s ON s.name = o.shop GROUP BY 1"}
+    "sum of a join": "SELECT s.land, count(*) AS n, sum(o.cents) AS total FROM latest(orders) o JOIN shops s ON s.name = o.shop GROUP BY 1"}
 OVERSIZED = ["SELECT * FROM orders", "SELECT * FROM latest(orders) LIMIT 1", "SELECT id FROM orders ORDER BY note",
              "SELECT id, max(note) FROM orders GROUP BY 1", "SELECT count(DISTINCT _value) FROM orders", "SELECT DISTINCT * FROM orders",
              "SELECT count(*) FROM orders GROUP BY id, session(at, '1 s')",
@@ -53,11 +53,28 @@ def write_orders(world: World, count: int) -> dict[str, int]:
     return {"filter": large, "windowed sum": len(windows)}
 
 
-def cpu_seconds(world: World, command: list[str], target: str, results: int) -> float:
-    world.ok("topic", "create", target, "-p", "4")
+def await_rows(world: World, target: str, rows: int) -> None:
+    """Until the latest results stand for so many rows: each for its `n`, or else for one."""
+    counts: dict[bytes, int] = {}
+    with running(world, "consume", target, "-o", "start", "-f", "%k\t%v\n") as reader:
+        for line in reader.stdout or ():
+            key, value = line.split(b"\t")
+            count = json.loads(value).get("n", 1)
+            rows -= count - counts.get(key, 0)
+            counts[key] = count
+            if rows <= 0:
+                return
+    raise RuntimeError(f"the results in {target} lack {rows} rows")
+
+
+def cpu_seconds(world: World, command: list[str], target: str, results: int, over_tables: bool = False) -> float:
+    world.ok("topic", "create", target, "-p", "4", *(["-c", "cleanup.policy=compact"] if over_tables else []))
     worker = subprocess.Popen(command, env=world.env, stderr=subprocess.DEVNULL)
     try:
-        world.ok("consume", target, "-o", "start", "-n", str(results), "-f", "%o")
+        if over_tables:
+            await_rows(world, target, results)
+        else:
+            world.ok("consume", target, "-o", "start", "-n", str(results), "-f", "%o")
     finally:
         worker.terminate()
     usage = os.wait4(worker.pid, 0)[2]
@@ -92,7 +109,8 @@ def compare_builds(world: World, options: argparse.Namespace, results: dict[str,
         for _ in range(options.rounds):
             for each, program in zip(rates, (BINARY, options.builds)):
                 target = f"out{time.monotonic_ns()}"
-                each.append(options.records / cpu_seconds(world, [program, "sql", *(word.format(target) for word in words)], target, count))
+                command = [program, "sql", *(word.format(target) for word in words)]
+                each.append(options.records / cpu_seconds(world, command, target, count, name in TABLE_QUERIES))
         our_rate, their_rate = (statistics.median(each) for each in rates)
         print(f"{name:15} {our_rate:9,.0f} records per CPU second, the other build {their_rate:9,.0f}  {our_rate / their_rate:.2f}",
               flush=True)

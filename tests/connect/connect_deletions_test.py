@@ -359,14 +359,14 @@ class OtherReaders(ForgetfulTopic):
         self.ok("topic", "delete", "out", "--yes")
         self.assertNotIn("tombstone", self.run_until(command, [1, 3, 4]))
 
-    def test_a_continuous_query_over_a_table_recovers(self):
+    def test_a_view_recovers(self):
         command = [BINARY, "sql", "INSERT INTO out SELECT id FROM shop.t"]
         self.create()
         self.put(1, 2, 3)
         self.run_until(command, [1, 2, 3])
         self.delete_unseen(2)
         self.put(4)
-        self.assertIn("is read again, because it has missed deletions", self.run_until(command, [1, 3, 4]))
+        self.assertNotRegex(self.run_until(command, [1, 3, 4]), MISSED)
 
     @long_test
     def test_a_stream_application_that_is_moved_stops_until_it_may_keep_the_keys(self):

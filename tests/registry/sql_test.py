@@ -98,11 +98,13 @@ class Sql(RecordsWorld):
 
     def test_an_insert_encodes_its_results(self):
         self.prepare_orders()
-        self.write("orders", b'{"id":1,"shop":"Porto"}', framed(self.value, order(2**40)))
+        self.write("orders", b'{"id":1,"shop":"Porto"}')
         total = self.add_schema("totals-value", avro_record("Total", shop="string", total="long"))
         key = self.add_schema("totals-key", avro_record("Key", shop="string"))
         small = self.add_schema("small-value", avro_record("Small", id="int"))
         grouped = "SELECT shop, sum(id) AS total FROM orders GROUP BY shop"
+        self.work("totals", 1, "sql", "--decode", "--encode", "--encode-keys", "INSERT INTO totals " + grouped)
+        self.write("orders", framed(self.value, order(2**40)))
         self.work("totals", 2, "sql", "--decode", "--encode", "--encode-keys", "INSERT INTO totals " + grouped)
         self.assertEqual(self.stored("totals")[0], (framed(key, avro_string("Porto")), framed(total, avro_string("Porto") + b"\2")))
         self.assertEqual(self.rows("SELECT _key.shop, total FROM totals", "--decode"), [{"shop": "Porto", "total": 2**40 + 1}])
@@ -118,6 +120,21 @@ class Sql(RecordsWorld):
         self.fails(2, "local timestamp", "sql", "--encode=local", "--time-zone", "Europe/Berlin", "INSERT INTO local SELECT id FROM orders")
         self.fails(2, "--encode needs INSERT INTO", "sql", "--encode", grouped)
         self.fails(2, "--encode-keys needs GROUP BY", "sql", "--encode-keys", "INSERT INTO totals SELECT id FROM orders")
+
+    def test_a_view_decodes_and_encodes_and_writes_nothing_again_after_a_restart(self):
+        self.prepare_orders()
+        city = self.add_schema("shops-value", avro_record("Shop", city="string"))
+        count = self.add_schema("cities-value", avro_record("Count", city="string", n="long"))
+        key = self.add_schema("cities-key", avro_record("Key", city="string"))
+        faro, beja = avro_string("Faro"), avro_string("Beja")
+        self.write("shops", *((self.shop(name), framed(city, place)) for name, place in (("a", faro), ("b", faro), ("c", beja))))
+        view = "sql", "--decode", "--encode", "--encode-keys", "INSERT INTO cities SELECT city, count(*) AS n FROM shops GROUP BY city"
+        self.work("cities", 2, *view)
+        first = [(framed(key, faro), framed(count, faro + b"\4")), (framed(key, beja), framed(count, beja + b"\2"))]
+        self.assertCountEqual(self.stored("cities"), first)
+        self.write("shops", (self.shop("c"), None))
+        self.work("cities", 3, *view)
+        self.assertCountEqual(self.stored("cities"), [*first, (framed(key, beja), None)])
 
     def test_an_insert_follows_the_newest_schema_and_its_key_is_found(self):
         def add_order(**fields):

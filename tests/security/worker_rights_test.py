@@ -61,10 +61,11 @@ class WorkerRights(SecuredWorld):
             self.ok("produce", topic, "--key", "a", stdin=b'{"id": "a", "amount": 2, "at": "2026-01-01T00:00:00Z"}\n')
         statements = {"totals": "SELECT o.id, p.amount AS total FROM orders o JOIN payments p ON o.id = p.id"
                                 " AND p.at BETWEEN o.at AND o.at + INTERVAL '1 minute'",
-                      "totals.eu": "SELECT id, sum(amount) AS total FROM salaries GROUP BY id"}
+                      "totals.eu": "SELECT id, sum(amount) AS total FROM salaries GROUP BY id",
+                      "totals.us": "SELECT id, sum(amount) AS total FROM payments GROUP BY id"}
         logins = {}
         for target, select in statements.items():
-            sql = ["sql", f'INSERT INTO "{target}" {select}', "--grace", "0s"]
+            sql = ["sql", f'INSERT INTO "{target}" {select}', *(["--grace", "0s"] if "JOIN" in select else [])]
             logins[target] = self.user_with(target, self.rights(*sql, "--rights"))
             with subprocess.Popen([BINARY, *sql, *logins[target]], env=self.env) as process:
                 try:
@@ -72,11 +73,13 @@ class WorkerRights(SecuredWorld):
                 finally:
                     process.terminate()
             self.assertEqual(process.returncode, 0)
-        for topic in "sql-totals.eu.groups.repartition", "sql-totals.eu.rows.changelog":
-            self.ok("consume", topic, "-e", *logins["totals.eu"])
+        for target, part in (("totals.eu", "view.changelog"), ("totals.eu", "_reports.changelog"), ("totals.us", "groups.repartition"),
+                             ("totals.us", "totals.changelog")):
+            topic = f"sql-{target}.{part}"
+            self.ok("consume", topic, "-e", *logins[target])
             self.fails(5, topic, "consume", topic, "-e", *logins["totals"])
-        self.fails(5, "sql-totals.eu.salaries.0", "produce", "totals", "--atomic", "--transactional-id", "sql-totals.eu.salaries.0",
-                   *logins["totals"], stdin=b"{}\n")
+        for name in "sql-totals.eu.view.changelog.0", "sql-totals.us.payments.0":
+            self.fails(5, name, "produce", "totals", "--atomic", "--transactional-id", name, *logins["totals"], stdin=b"{}\n")
 
     def test_rights_need_neither_a_cluster_nor_the_other_system(self):
         file = self.save("connect.toml", """

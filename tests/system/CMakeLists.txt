@@ -20,7 +20,7 @@ set_tests_properties(system.eviction_checks PROPERTIES TIMEOUT ${end_to_end_time
 add_test(NAME system.mirror_metrics COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/mirror_metrics_test.py)
 set_tests_properties(system.mirror_metrics PROPERTIES TIMEOUT ${end_to_end_timeout} ENVIRONMENT
   "PESSOA_BIN=$<TARGET_FILE:pessoa>;PESSOA_SCHEMA=${CMAKE_BINARY_DIR}/client.capnp")
-foreach(file columns_travel mirror mirror_clients mirror_faults mirror_groups mirror_promotion mirror_sources owners writers)
+foreach(file columns_travel mirror mirror_clients mirror_faults mirror_groups mirror_promotion mirror_sources owners views_travel writers)
   pessoa_python_test(system ${file} DEBIAN owners)
   set_tests_properties(system.${file} PROPERTIES TIMEOUT ${end_to_end_timeout} ENVIRONMENT
     "PESSOA_BIN=$<TARGET_FILE:pessoa>;PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/security:${CMAKE_SOURCE_DIR}/kafka")
@@ -42,7 +42,7 @@ set_tests_properties(system.retention system.nearby system.evicted system.load s
 
 set(every_command system.hints system.manual) # they walk through the help
 pessoa_starts(pessoa-streams ${every_command} system.erasure system.evicted system.expressions system.index system.leases system.load system.mirror_promotion system.names system.nearby system.offsets system.owners
-  system.mirror_clients system.records system.retention system.streams system.tables system.tutorial)
+  system.mirror_clients system.records system.retention system.streams system.tables system.tutorial system.views_travel)
 pessoa_starts(pessoa-connect ${every_command} system.erasure system.settings_files system.evicted system.expressions system.mirror_clients system.mirror_promotion)
 pessoa_starts(pessoa-console ${every_command})
 pessoa_starts(pessoa-sim ${every_command} system.settings_files)

@@ -286,6 +286,22 @@ class OneNode(Disks):
         self.ok("topic", "compact", "users")
 
     @long_test
+    def test_a_deleted_row_leaves_the_output_of_a_view(self):
+        self.ok("topic", "create", "orders", "-p", "1", *TABLE)
+        self.write("orders", '1={"name":"private-ana"}', '2={"name":"rui"}')
+        view = self.spawn("sql", "INSERT INTO names SELECT upper(name) AS name FROM orders", "--state-dir", self.path("state"))
+        self.node.until(lambda: b"PRIVATE-" in self.run_command("consume", "names", "-e").out)
+        self.assertTrue(self.files_with(b"PRIVATE-"))
+        self.write("orders", "1=GONE")
+        self.node.until(lambda: b"1=GONE" in self.ok("consume", "names", "-e", *PAIRS).out)
+        view.terminate()
+        self.assertEqual(view.wait(PATIENCE), 0)
+        for topic in "orders", "names":
+            told = self.fails(1, "may be left", "topic", "compact", topic, "--output", "json").json()
+            self.assertEqual([each["kind"] for each in told["remaining"]], ["worker"], told)
+        self.assertEqual(self.files_with(b"private-") + self.files_with(b"PRIVATE-"), [])
+
+    @long_test
     def test_an_iceberg_table_is_named(self):
         self.ok("topic", "create", "orders", "-p", "1", *TABLE)
         self.write("orders", '1={"land":"pt"}')
