@@ -17,19 +17,10 @@ SUMS = TOTALS.format("sum(n)", "")
 
 
 class ViewWorld(TableWorld, ConnectWorld):
-    def results(self, topic):
-        return {key: value for key, value in dict(self.written(topic)).items() if value is not None}
-
-    def await_results(self, topic, expected):
-        self.until(lambda: self.results(topic) == expected, f"{topic} has {expected}")
-
     def get(self, topic, key):
         found = self.run_command("get", topic, key)
         self.assertIn(found.status, (0, 4), found)
         return parse(found.out.decode()) if found.status == 0 else None
-
-    def topics(self):
-        return {each["name"] for each in self.ok("topic", "list", "--output", "json").json()}
 
     def sales(self, **amounts):
         self.table("sales", [(shop, {"shop": shop, "n": n}) for shop, n in amounts.items()], 3)
@@ -90,7 +81,7 @@ class Replacements(ViewWorld):
     def test_a_refused_statement_leaves_no_trace(self):
         self.sales(a=1)
         self.fails(1, "has the member m", "sql", TOTALS.format("sum(m)", ""))
-        self.assertEqual(self.topics(), {"sales"})
+        self.assertEqual(self.topic_names(), {"sales"})
         view = self.insert(SUMS)
         self.await_results("totals", {"a": {"n": 1}})
         self.fails(1, "has the member m", "sql", TOTALS.format("sum(m)", ""))
@@ -109,7 +100,7 @@ class Replacements(ViewWorld):
         self.put("sales", [("b", {"shop": "b", "n": 4})])
         self.await_results("totals", {"a": {"n": 1}, "b": {"n": 4}})
         self.end([first])
-        self.await_state("sql-totals", "blocked")
+        self.await_condition("sql-totals", "stalled")
         self.insert(shares, "--on-bad-record", "skip")
         self.assertEqual(held.process.wait(PATIENCE), 0)
         self.await_results("totals", {"b": {"n": 2}})
@@ -118,11 +109,11 @@ class Replacements(ViewWorld):
         self.sales(a=1, b=2)
         self.insert(SUMS)
         self.await_results("totals", {"a": {"n": 1}, "b": {"n": 2}})
-        self.insert("INSERT INTO large SELECT DISTINCT count(*) AS shops FROM totals WHERE n > 1")
+        large = self.insert("INSERT INTO large SELECT DISTINCT count(*) AS shops FROM totals WHERE n > 1")
         self.until(lambda: self.written("large"), "a result")
         self.insert(SUMS.replace("n FROM s ", "n AS amount FROM s "))
-        self.await_state("sql-large", "blocked")
-        self.assertIn("has no column 'n'", self.tasks("sql-large")[0]["lastError"]["message"])
+        self.assertEqual(large.process.wait(PATIENCE), 1, large.log())
+        self.assertIn("has no column 'n'", self.await_condition("sql-large", "failed")["lastError"]["message"])
         self.assertEqual([value for _, value in self.written("large")], [{"shops": 1}])
 
     def test_a_view_stays_one_under_a_plain_statement(self):
@@ -171,10 +162,10 @@ class Recovery(ViewWorld):
         self.sales(a=1)
         view = self.insert(SUMS)
         self.await_results("totals", {"a": {"n": 1}})
-        self.ok("topic", "delete", "connect.sql-totals", "--yes")
+        self.ok("topic", "delete", "sql-totals.view.changelog", "--yes")
         self.assertEqual(view.process.wait(PATIENCE), 1)
         self.assertIn("start the worker again", view.log())
-        moved = self.run_command("group", "seek", "connect.sql-totals", "--topic", "totals", "--to", "end")
+        moved = self.run_command("group", "seek", "sql-totals", "--topic", "totals", "--to", "end")
         self.assertIn(b"has no position in it", moved.err)
         self.insert(SUMS)
         self.put("sales", [("a", {"shop": "a", "n": 2})])
@@ -219,21 +210,20 @@ class Memory(ViewWorld):
 
 
 class Outputs(ViewWorld):
-    def test_a_bad_row_blocks_the_view_until_it_is_corrected(self):
+    def test_a_bad_row_stalls_the_view_until_it_is_corrected(self):
         self.sales(a=1, b=2)
         self.insert(SUMS)
         self.insert(SUMS.replace("totals", "others"), "--on-bad-record", "dead-letter")
         self.await_results("totals", {"a": {"n": 1}, "b": {"n": 2}})
         self.put("sales", [("a", {"shop": "a", "n": "many"})])
-        self.await_state("sql-totals", "blocked")
-        self.assertIn("topic sales, partition", self.tasks("sql-totals")[0]["lastError"]["message"])
+        self.assertIn("topic sales, partition", self.await_condition("sql-totals", "stalled")["lastError"]["message"])
         self.put("sales", [("b", {"shop": "b", "n": 7})])
         self.await_results("others", {"b": {"n": 7}})
-        self.assertIn("many", self.records("connect.sql-others.dead")[0]["headers"]["pessoa.reason"])
+        self.assertIn("many", self.records("sql-others.dead")[0]["headers"]["pessoa.reason"])
         self.assertEqual(self.results("totals"), {"a": {"n": 1}, "b": {"n": 2}})
         self.put("sales", [("a", {"shop": "a", "n": 3})])
         self.await_results("totals", {"a": {"n": 3}, "b": {"n": 7}})
-        self.await_state("sql-totals", "running")
+        self.await_condition("sql-totals", "running")
 
     def test_a_result_that_is_too_large_is_a_bad_row(self):
         self.table("texts", [(str(i), {"text": "x" * 600}) for i in range(2)])
@@ -248,7 +238,7 @@ class Outputs(ViewWorld):
         self.put("sales", [("a", {"shop": "a", "n": 1})])
         self.insert('INSERT INTO "shop.totals" SELECT DISTINCT shop::text, count(*) AS n FROM sales GROUP BY 1')
         self.until(lambda: self.results("shop.totals"), "a result")
-        self.fails(1, "belongs to query sql-shop_totals-", "produce", "shop.totals", "-k", "x", stdin=b"{}\n")
+        self.fails(1, "belongs to query sql-shop.totals,", "produce", "shop.totals", "-k", "x", stdin=b"{}\n")
         self.fails(1, "belongs to query", "sql", "--name", "other", 'INSERT INTO "shop.totals" SELECT DISTINCT shop FROM sales')
         self.assertRegex(self.ok("topic", "describe", "shop.totals").out.decode(), r"max\.compaction\.lag\.ms\D+(3600000|1h)")
         described = json.dumps(self.ok("topic", "columns", "shop.totals", "--output", "json").json())
@@ -261,7 +251,7 @@ class Outputs(ViewWorld):
         self.put("totals", [("stale", {"n": 9})])
         for _ in range(3):
             refused = self.fails(1, "pessoa topic", "sql", SUMS).err.decode()
-            self.ok(*refused[refused.rindex("pessoa topic"):].split()[1:])
+            self.ok(*refused[refused.rindex("pessoa topic"):].partition(";")[0].split()[1:])
         self.insert(SUMS)
         self.await_results("totals", {"a": {"n": 1}})
 

@@ -45,10 +45,30 @@ class TableWorld(SqlWorld):
             self.assertLess(time.monotonic(), deadline, text)
             time.sleep(0.2)
 
+    def results(self, topic):
+        return {key: value for key, value in dict(self.written(topic)).items() if value is not None}
+
+    def await_results(self, topic, expected):
+        self.wait(lambda: (found := self.results(topic)) != expected
+                  and f"{topic} has {found}, not {expected}\n{self.workers[-1].log()[-2000:]}")
+
+    def await_condition(self, application, condition):
+        """Returns its description."""
+        def difference():
+            answers.append(self.run_command("streams", "describe", application, "--output", "json"))
+            return (not answers[-1].out or answers[-1].json()["condition"] != condition) and f"not {condition}: {answers[-1]}"
+
+        answers = []
+        self.wait(difference)
+        return answers[-1].json()
+
+    def topic_names(self):
+        return {each["name"] for each in self.ok("topic", "list", "--output", "json").json()}
+
     def await_topics(self, *names):
         def missing():
             self.check_running()
-            lacking = set(names) - {each["name"] for each in self.ok("topic", "list", "--output", "json").json()}
+            lacking = set(names) - self.topic_names()
             return lacking and f"the topics {lacking} are missing"
 
         self.wait(missing)
