@@ -82,7 +82,6 @@ class FromPostgresToPostgres(TableWorld):
     def test_the_manuals_example(self):
         self.start_example()
         self.assertGreater(self.await_exact(REVENUE), 50)
-        self.until(lambda: any("values that never existed" in each.log() for each in self.running), "the query gives its notice")
         for statements in (UPDATES, DELETES, MOVE):
             self.change(statements)
             self.assertGreater(self.await_exact(REVENUE), 30)

@@ -1,4 +1,4 @@
-"""Continuous queries over tables: bad rows, withdrawn results, limits, changed statements and topics, notices and previews."""
+"""Views and plain copies of tables: bad rows, changed statements, topics and offsets, and previews."""
 import json
 import re
 import signal
@@ -20,12 +20,8 @@ def totals(**counts):
 
 class Faults(TableWorld):
     def await_output(self, topic, expected):
-        def difference():
-            self.check_running()
-            found = {key: value for key, value in dict(self.written(topic)).items() if value is not None}
-            return found != expected and f"{topic} has {found}, not {expected}\n{self.workers[-1].log()}"
-
-        self.wait(difference)
+        self.await_results(topic, expected)
+        self.check_running()
 
     def await_missing(self, application, rows, results):
         def difference():
@@ -37,28 +33,27 @@ class Faults(TableWorld):
     def test_rows_and_results_are_missing_only_while_they_are_bad(self):
         self.table("orders", [("1", {"customer": 1, "n": 6}), ("2", {"customer": 2, "n": 4}), ("3", {"customer": 2, "n": 2})])
         self.table("customers", [("1", {"id": 1, "rate": 1}), ("2", {"id": 2, "rate": 1})])
-        worker = self.insert(f"INSERT INTO out SELECT 24 / sum(o.n * c.rate)::int AS x {SOURCE}", "--on-bad-record", "skip")
+        self.insert(f"INSERT INTO out SELECT 24 / sum(o.n * c.rate)::int AS x {SOURCE}", "--on-bad-record", "skip")
         self.await_output("out", {"{}": {"x": 2}})
         self.put("orders", [("3", {"customer": 2, "n": "n/a"})])
         self.put("customers", [("1", {"id": 1, "rate": "n/a"})])
         self.await_output("out", {"{}": {"x": 6}})
         self.put("customers", [("2", {"id": 2, "rate": 0}), ("9", "no JSON")])
         self.await_output("out", {})
-        self.await_log(worker, "the group {}: division by zero")
         self.await_missing("sql-out", 3, 1)
         self.put("customers", [("1", {"id": 1, "rate": 4}), ("9", None)])
         self.await_output("out", {"{}": {"x": 1}})
         self.await_missing("sql-out", 1, 0)
 
-    def test_a_row_beyond_the_limit_stops_an_aggregate_and_is_not_revised_in_a_join(self):
+    def test_a_large_row_with_several_matches_is_grouped_and_revised(self):
         self.table("customers", [("1", {"id": 1, "text": "x" * 600_000})])
         self.table("orders", [(str(i), {"customer": 1, "id": i}) for i in range(2)])
-        source = "FROM customers c JOIN orders o ON o.customer = c.id"
-        self.fails(1, "(?s)1 MiB.*the table that has the many rows", "sql", f"INSERT INTO a SELECT max(c.text) {source}")
-        self.await_log(self.insert(f"INSERT INTO b SELECT c.text {source} AND o.id = 0"), "is not stored")
-        self.assertEqual([len(value["text"]) for _, value in self.await_written("b", 1)], [600_000])
+        self.insert("INSERT INTO out SELECT length(max(c.text)) AS size, count(*) AS n FROM customers c JOIN orders o ON o.customer = c.id")
+        self.await_output("out", {"{}": {"size": 600_000, "n": 2}})
+        self.put("orders", [("0", None)])
+        self.await_output("out", {"{}": {"size": 600_000, "n": 1}})
 
-    def test_a_changed_statement_applies_to_all_rows_or_is_refused(self):
+    def test_a_changed_statement_applies_to_all_rows(self):
         def select(items="window_start AS minute, sum(n)", rest="", size="1 minute"):
             return f"INSERT INTO out SELECT {items} FROM t {rest} GROUP BY tumble(at, '{size}')"
 
@@ -69,8 +64,10 @@ class Faults(TableWorld):
         self.await_output("out", {keys[0]: first | {"sum": 1}, keys[1]: second | {"sum": 5}})
         self.assertIn("--grace and --close-when-idle have no effect", worker.log())
         self.end([worker])
-        for refused in (select(size="2 minutes"), select("window_start AS start, sum(n)"), select("window_start AS minute, max(n)")):
-            self.fails(1, "(?s)totals was: .*--name", "sql", refused)
+        start = {"start": first["minute"]}
+        worker = self.insert(select("window_start AS start, max(n)", size="2 minutes"))
+        self.await_output("out", {f'{{"start":"{first["minute"]}"}}': start | {"max": 3}})
+        self.end([worker])
         self.insert(select("window_start AS minute, sum(n) * 10 AS tens", "WHERE n > 2"))
         self.await_output("out", {keys[1]: second | {"tens": 30}})
 
@@ -97,26 +94,10 @@ class Faults(TableWorld):
         self.put("t", [(key, {"n": n, "land": land}) for key, n, land in (("a", 1, "PT"), ("b", 2, "SE"), ("c", 3, "PT"))])
         self.assertNotIn("warning", self.run_copy(COPY.format("PT"), a=1, c=3))
 
-    def start_copy_of_release_0_5(self):
-        """That release stored no rows, and recorded no output."""
-        self.start_copy()
-        stages = dict(self.written("sql-out.topology"))["#stages"]
-        del stages["tableOutputs"]
-        self.put("sql-out.topology", [("#stages", json.dumps(stages, default=int))])
-        self.ok("topic", "delete", "sql-out.rows.changelog", "--yes")
-
     def test_a_changed_query_over_one_table_applies_to_all_rows(self):
         self.start_copy()
         self.run_copy(COPY.format("SE"), b=2)
         self.run_copy(COPY.format("SE").replace("SELECT n", "SELECT n * 10 AS n"), b=20)
-
-    def test_a_copy_of_release_0_5_stores_rows_once_its_statement_changes(self):
-        self.start_copy_of_release_0_5()
-        self.put("t", [("d", {"n": 4, "land": "PT"})])
-        self.run_copy(COPY.format("PT"), a=1, c=3, d=4)
-        self.fails(4, "sql-out.rows.changelog", "topic", "describe", "sql-out.rows.changelog")
-        self.run_copy(COPY.format("SE") + " OR n = 1", a=1, b=2)
-        self.assertEqual(len(self.written("out")), 4 + 3)
 
     def expire(self, topic):
         self.ok("topic", "alter", topic, "-c", "cleanup.policy=delete", "-c", "retention.ms=1")
@@ -126,7 +107,7 @@ class Faults(TableWorld):
     @long_test
     def test_a_changed_query_keeps_the_results_of_rows_that_retention_has_deleted(self):
         copy = COPY.replace("FROM t", "FROM latest(t)")
-        self.ok("topic", "create", "t", "-p", "1")
+        self.ok("topic", "create", "t", "-p", "1", "-c", "retention.ms=7d")
         self.put("t", [("a", {"n": 1, "land": "PT"})])
         self.run_copy(copy.format("PT"), a=1)
         self.expire("t")
@@ -138,13 +119,14 @@ class Faults(TableWorld):
         self.run_copy(copy.format("SE"), a=1, c=3, d=4)
 
     @long_test
-    def test_stored_rows_that_their_topic_has_lost_keep_their_results(self):
+    def test_a_view_refuses_a_table_that_has_got_retention_and_follows_one_that_has_lost_its_rows(self):
         self.start_copy()
         self.expire("t")
+        self.fails(1, "pessoa topic alter t", "sql", COPY.replace("FROM t", "FROM latest(t)").format("PT"))
+        self.assertEqual(self.results("out"), {"a": {"n": 1}, "c": {"n": 3}})
         self.ok("topic", "alter", "t", "-c", "cleanup.policy=compact")
-        self.put("t", [("d", {"n": 4, "land": "SE"})])
-        self.assertIn("applies only to later records", self.run_copy(COPY.format("SE"), a=1, c=3, d=4))
-        self.assertNotIn(None, [value for key, value in self.written("out") if key in "ac"])
+        self.put("t", [("d", {"n": 4, "land": "PT"})])
+        self.run_copy(COPY.format("PT"), d=4)
 
     @long_test
     def test_a_seek_skips_no_row_of_a_table(self):
@@ -154,13 +136,13 @@ class Faults(TableWorld):
         self.run_copy(COPY.format("PT"), a=1, c=3, d=4)
 
     @long_test
-    def test_rows_that_are_too_large_to_store_follow_a_changed_statement(self):
-        self.start_copy_of_release_0_5()
+    def test_a_row_with_a_long_key_follows_a_changed_statement(self):
         long_key = "k" * 5000
+        self.table("out")  # without an index, which limits its keys
+        self.start_copy()
         self.put("t", [(long_key, {"n": 4, "land": "PT"})])
         self.run_copy(COPY.format("PT"), a=1, c=3, **{long_key: 4})
         self.run_copy(COPY.format("SE"), b=2)
-        self.assertIn("stays if the query misses its deletion", self.run_copy(COPY.format("PT"), a=1, c=3, **{long_key: 4}))
 
     @long_test
     def test_a_copy_recovers_from_lost_offsets(self):
@@ -170,48 +152,33 @@ class Faults(TableWorld):
         self.assertNotIn("warning", self.run_copy(COPY.format("PT"), c=3))
 
     @long_test
-    def test_a_copy_of_release_0_5_survives_lost_offsets_and_stops_at_missed_deletions(self):
-        self.start_copy_of_release_0_5()
-        self.ok("group", "delete", "sql-out", "--yes")
-        self.assertNotIn("warning", self.run_copy(COPY.format("PT"), a=1, c=3))
+    def test_a_plain_copy_stops_at_missed_deletions(self):
+        self.ok("topic", "create", "out", "-p", "2", "-c", "cleanup.policy=compact,delete", "-c", "retention.ms=7d")
+        self.start_copy()
         self.delete_unseen("t", [("a", None)])
         for land in "PT", "SE":
-            self.assertIn(b"may keep deleted keys", self.run_command("sql", COPY.format(land)).err)
+            self.fails(1, "may keep deleted keys", "sql", COPY.format(land))
         self.ok("streams", "reset", "sql-out", "--yes")
         self.ok("topic", "delete", "out", "--yes")
         self.run_copy(COPY.format("PT"), c=3)
 
     @long_test
-    def test_only_aggregates_of_captured_tables_say_that_totals_may_never_have_existed(self):
-        headers = [{"key": "op", "value": "insert"}, {"key": "lsn", "value": "0/1"}]
-        self.table("orders", [("1", {"customer": 1})])
-        self.table("customers", [{"key": "1", "value": '{"id":1,"land":"PT"}', "headers": headers}])
-        for target, (select, says) in enumerate(((f"count(*) {SOURCE}", True), ("count(*) FROM customers", True),
-                                                 (f"c.land {SOURCE}", False), ("count(*) FROM orders", False))):
-            worker = self.insert(f"INSERT INTO out{target} SELECT {select}")
-            self.await_no_lag(f"sql-out{target}")
-            self.end([worker])
-            self.assertEqual(worker.log().count("is captured from PostgreSQL"), int(says), worker.log())
-
-    @long_test
-    def test_a_worker_warns_of_joined_tables_that_lose_rows_or_tombstones(self):
+    def test_a_joined_table_may_lose_tombstones_but_no_rows(self):
         self.table("orders", [(str(i), {"customer": i}) for i in range(3)])
         self.ok("topic", "create", "customers", *COMPACTED_SOON)
         self.put("customers", [(str(i), {"id": i}) for i in range(3)])
         self.ok("topic", "create", "lands", "-c", "retention.ms=7d")
-        worker = self.insert(f"INSERT INTO out SELECT count(*) {SOURCE} LEFT JOIN latest(lands) l ON l.id = c.land")
+        statement = f"INSERT INTO out SELECT count(*) {SOURCE}"
+        self.fails(1, "pessoa topic alter lands", "sql", statement + " LEFT JOIN latest(lands) l ON l.id = c.id")
+        worker = self.insert(statement)
         self.await_output("out", {"{}": {"count": 3}})
-        self.await_log(worker, "retention can delete rows of the joined table lands")
         for count in (2, 1):
-            self.assertNotIn("raise its delete.retention.ms", worker.log())
             suspend(worker.process)
             # It answers any fetch that waits, so that the tombstone does not.
             self.put("customers", [("0", {"id": 0})])
             self.delete_unseen("customers", [(str(count), None)])
             worker.process.send_signal(signal.SIGCONT)
             self.await_output("out", {"{}": {"count": count}})
-        self.await_log(worker, "raise its delete.retention.ms")
-        self.assertNotIn("rows of the joined table customers", worker.log())
 
     def test_statements_that_differ_only_inside_quotes_are_told_apart(self):
         self.table("t", [("1", {"state": "paid"}), ("2", {"price": "0.00", "state": "paid"}), ("3", {"sta te": "paid"})])
@@ -222,22 +189,19 @@ class Faults(TableWorld):
             self.end([worker])
 
     @long_test
-    def test_a_joined_table_that_is_blocked_or_cut_is_reported(self):
-        def is_stalled():
-            return self.ok("streams", "describe", "sql-out", "--output", "json").json()["condition"] == "stalled"
-
-        self.table("orders", [("1", {"customer": 1})])
+    def test_an_open_transaction_holds_a_joined_table_back_and_retention_ends_the_worker(self):
+        self.table("orders", [("1", {"customer": 1}), ("2", {"customer": 2})])
         self.ok("topic", "create", "customers", "-c", "retention.ms=-1")
-        self.put("customers", [("1", {"id": 1, "land": ""})])
-        worker = self.insert("INSERT INTO out SELECT c.* FROM orders o JOIN latest(customers) c ON c.id = o.customer")
-        self.await_log(worker, "* has empty text in 'land'")
-        self.await_written("out", 1)
-        writer = self.open_transaction("customers", "slow", '{"id":2}')
-        self.until(is_stalled, "the query is stalled")
+        self.put("customers", [("1", {"id": 1, "land": "PT"})])
+        worker = self.insert(JOIN.replace("customers", "latest(customers)"))
+        self.await_output("out", {"1": {"land": "PT"}})
+        writer = self.open_transaction("customers", "slow", '{"id":2,"land":"SE"}')
+        self.put("orders", [("3", {"customer": 1})])
+        self.await_output("out", dict.fromkeys("13", {"land": "PT"}))
         writer.communicate(timeout=PATIENCE)
-        self.until(lambda: not is_stalled(), "the query runs again")
+        self.await_output("out", dict.fromkeys("13", {"land": "PT"}) | {"2": {"land": "SE"}})
         self.ok("topic", "alter", "customers", "-c", "retention.ms=1", "-c", "segment.ms=500")
-        self.await_log(worker, "were deleted without tombstones")
+        self.await_failure(worker, 1, "pessoa topic alter customers")
 
     def await_failure(self, worker, status, pattern):
         worker.is_ended = True
@@ -252,21 +216,17 @@ class Faults(TableWorld):
         return worker
 
     @long_test
-    def test_an_output_that_is_deleted_under_a_worker_stops_it_and_is_filled_again(self):
+    def test_an_output_that_is_replaced_under_a_worker_is_filled_again(self):
         worker = self.start_totals()
         suspend(worker.process)
         self.ok("topic", "delete", "out", "--yes")
         self.table("out")
         self.put("t", [("3", {"g": "a"})])
         worker.process.send_signal(signal.SIGCONT)
-        for _ in ("created again", "deleted while the query is idle"):
-            self.await_failure(worker, 4, "(?s)output topic out was deleted.*writes all results")
-            worker = self.insert(TOTALS)
-            self.await_output("out", totals(a=2, b=1))
-            self.ok("topic", "delete", "out", "--yes")
+        self.await_output("out", totals(a=2, b=1))
 
     @long_test
-    def test_an_output_is_accepted_from_a_backup_only_with_its_rows(self):
+    def test_an_output_from_an_older_backup_is_corrected(self):
         self.end([self.start_totals()])
         self.ok("backup", self.path("backup"))
         self.start(self.path("second"))
@@ -277,43 +237,26 @@ class Faults(TableWorld):
         self.end([worker])
         self.ok("topic", "delete", "out", "--yes")
         self.ok("restore", self.path("backup"), "--topic", "out")
-        for _ in range(2):
-            self.fails(1, "(?s)out was not restored together with .*delete the output topic and start again", "sql", TOTALS)
-        self.ok("topic", "delete", "out", "--yes")
+        self.assertEqual(self.results("out"), totals(a=1, b=1))
         self.insert(TOTALS)
         self.await_output("out", totals(a=1))
 
     @long_test
-    def test_a_join_refuses_another_table_with_as_many_partitions(self):
-        def fill(topic, partitions):
-            self.table(topic, partitions=2)
+    def test_a_join_follows_a_table_whose_keys_have_other_partitions(self):
+        self.table("customers", [("1", {"id": 1, "land": "PT"}), ("2", {"id": 2, "land": "SE"})])
+        for partitions, customer, land in ("01", 1, "PT"), ("10", 2, "SE"):
+            self.table("orders", partitions=2)
             for key, partition in zip("12", partitions):
-                self.produce(topic, [{"customer": 1}], "-k", key, "-p", partition)
+                self.produce("orders", [{"customer": customer}], "-k", key, "-p", partition)
+            worker = self.insert(JOIN)
+            self.await_output("out", dict.fromkeys("12", {"land": land}))
+            self.end([worker])
+            self.ok("topic", "delete", "orders", "--yes")
 
-        results = {key: {"land": "PT"} for key in "12"}
-        self.table("customers", [("1", {"id": 1, "land": "PT"})])
-        fill("orders", "01")
-        worker = self.insert(JOIN)
-        self.await_output("out", results)
-        self.end([worker])
-        self.ok("topic", "delete", "orders", "--yes")
-        for topic in ("orders", "others"):
-            fill(topic, "10")
-            self.fails(1, f"(?s)topic {topic} is not the one.*delete the output topic out.*streams reset sql-out",
-                       "sql", JOIN.replace("orders", topic))
-        self.ok("topic", "delete", "out", "--yes")
-        self.ok("streams", "reset", "sql-out", "--yes")
-        self.insert(JOIN)
-        self.await_output("out", results)
-
-    def test_the_remedy_for_a_bad_version_of_a_row_gives_the_exact_result(self):
+    def test_an_outdated_version_of_a_row_is_not_bad(self):
         self.table("t", [("1", {"n": 1}), ("2", {"n": "n/a"}), ("2", {"n": 2})])
-        statement = "INSERT INTO out SELECT sum(n) FROM t"
-        seek = "group seek sql-out --topic t --partition 0 --to 2"
-        self.fails(1, f"change the statement, or give --on-bad-record .*correct or delete the row.*pessoa {seek}", "sql", statement)
-        self.ok(*seek.split())
-        self.insert(statement)
-        self.await_output("out", {"{}": {"sum": 3}})
+        self.insert("INSERT INTO out SELECT sum(n) FROM t")
+        self.assertEqual(self.await_written("out", 1), [("{}", {"sum": 3})])
 
     @long_test
     def test_rows_of_a_former_table_are_not_missing(self):
@@ -330,38 +273,33 @@ class Faults(TableWorld):
     @long_test
     def test_the_status_names_missing_rows_and_missing_results(self):
         self.table("t", [("1", {"n": "n/a"}), ("2", {"n": 0})])
-        worker = self.insert("INSERT INTO out SELECT 6 / sum(n)::int AS x FROM t", "--on-bad-record", "skip")
-        self.await_log(worker, "division by zero")
+        self.insert("INSERT INTO out SELECT 6 / sum(n)::int AS x FROM t", "--on-bad-record", "skip")
+        self.await_condition("sql-out", "running")
         self.await_missing("sql-out", 1, 1)
         both = "leaves out 1 bad row of a table, and cannot compute 1 result"
         self.wait(lambda: both not in (text := " ".join(self.run_command("status").out.decode().split())) and text)
+        self.wait(lambda: "division by zero" not in (text := self.ok("streams", "describe", "sql-out").out.decode()) and text)
 
     @long_test
-    def test_an_aggregate_refuses_an_output_that_has_gained_partitions(self):
-        refusal = "(?s)out has 3 partitions instead of 1.*delete the output topic"
-        worker = self.start_totals()
-        self.ok("topic", "alter", "out", "-p", "3", "-c", "allow.more.partitions=true")
-        self.await_failure(worker, 1, refusal)
-        self.fails(1, refusal, "sql", TOTALS)
-        self.ok("topic", "delete", "out", "--yes")
-        self.table("out", partitions=3)
-        self.insert(TOTALS)
-        self.await_output("out", totals(a=1, b=1))
+    def test_results_move_when_the_output_gains_partitions(self):
+        def rows():
+            """A key with results in two partitions counts twice."""
+            latest = {(each["partition"], each["key"]): each["value"]
+                      for each in map(json.loads, self.ok("consume", "out", "-o", "start", "-e", "-f", "json").out.splitlines())}
+            return sorted((key, value) for (_, key), value in latest.items() if value is not None)
 
-    @long_test
-    def test_a_join_refuses_an_output_that_has_gained_partitions(self):
-        refusal = "(?s)out has 3 partitions instead of 2.*delete the output topic"
-        self.table("orders", [(str(i), {"customer": 1}) for i in range(20)], 2)
+        def await_land(land):
+            self.wait(lambda: self.check_running() or (found := rows()) != [(key, f'{{"land":"{land}"}}') for key in keys] and str(found))
+
+        keys = sorted(map(str, range(20)))
+        self.table("out", partitions=2)  # without an index, which keeps that number
+        self.table("orders", [(key, {"customer": 1}) for key in keys], 2)
         self.table("customers", [("1", {"id": 1, "land": "PT"})])
-        worker = self.insert(JOIN)
-        self.await_written("out", 20)
-        self.ok("topic", "alter", "out", "-p", "3", "-c", "allow.more.partitions=true")
-        self.await_failure(worker, 1, refusal)
-        self.fails(1, refusal, "sql", JOIN)
-        self.ok("topic", "delete", "out", "--yes")
-        self.table("out", partitions=3)
         self.insert(JOIN)
         self.await_written("out", 20)
+        self.ok("topic", "alter", "out", "-p", "3", "-c", "allow.more.partitions=true")
+        self.put("customers", [("1", {"id": 1, "land": "SE"})])
+        await_land("SE")
 
     def test_a_preview_follows_both_tables(self):
         self.table("orders", [("1", {"customer": 1, "n": "1.50"}), ("2", {"customer": 1, "n": 2})], 2)

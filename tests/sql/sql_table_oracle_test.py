@@ -1,10 +1,9 @@
-"""Generated continuous queries over tables equal their SELECT after each disturbance. PESSOA_QUERIES and PESSOA_SEED choose them.
+"""Generated views over tables equal their SELECT after each disturbance. PESSOA_QUERIES and PESSOA_SEED choose them.
 
 PostgreSQL computes the expected rows. For queries with bad rows, the same statement does as a query that ends.
 """
 import os
 import random
-import re
 import signal
 import unittest
 from collections import Counter
@@ -21,11 +20,9 @@ from tier import long_test
 SEED = int(os.environ.get("PESSOA_SEED", "1"))
 AT_ONCE = int(os.environ.get("PESSOA_AT_ONCE", "12"))  # twelve queries need about half a core
 PARTITIONS = {"orders": 2, "customers": 2, "payments": 1}
-RELOAD = r"loading the joined table \S+ again"
-# The lines of workers that show that a disturbance has had its effect. A task prints its reread before it commits any result.
-RECOVERIES = {"rereads after missed deletions": "is read again, because it has missed deletions",
-              "rereads for a changed statement": "is read again, because the statement has changed",
-              "reloads of a joined table": RELOAD}
+REREAD = "the view reads its topics again"
+# The lines of workers that show that a disturbance has had its effect.
+RECOVERIES = {"rereads after missed deletions": REREAD, "standbys": "this worker stands by"}
 
 
 class Batch:
@@ -36,6 +33,7 @@ class Batch:
         self.queries = {f"out{i}": query for i, query in enumerate(draw_queries(Generator(self.rng), count))}
         self.history = TableHistory(self.rng)
         self.workers = {target: [] for target in self.queries}
+        self.policies = {target: self.rng.choice(["skip", "skip", "dead-letter"]) for target in self.queries}
         self.steps = []
         for table, partitions in PARTITIONS.items():
             world.ok("topic", "create", table, "-p", str(partitions), *COMPACTED_SOON)
@@ -51,7 +49,7 @@ class Batch:
             directory = self.world.path(f"state-{self.seed}-{self.rng.choice([0, 0, 0, len(self.world.workers)])}")
             self.workers[target].append(self.world.insert(
                 f"INSERT INTO {target} {self.queries[target].version.ours}", "--state-dir", directory,
-                "--on-bad-record", self.rng.choice(["skip", "skip", "dead-letter"])))
+                "--on-bad-record", self.policies[target]))
 
     def _end(self, how, keep=0):
         self.world.end([workers.pop(0) for workers in self.workers.values() for _ in range(len(workers) - keep)], how)
@@ -73,10 +71,10 @@ class Batch:
             self.world.put(table, [(key, as_record(rows[int(key)], random.Random(0))) for key, _ in tombstones])
             self.world.delete_unseen(table, tombstones)
 
-    def _reloads(self, tables):
-        """The number that each worker has reported, of those that join one of these tables."""
-        return {worker: len(re.findall(RELOAD, worker.log())) for target, query in self.queries.items()
-                if query.joined_tables.intersection(tables) for worker in self.workers[target]}
+    def _rereads(self, tables):
+        """The number that each worker has reported, of those that read one of these tables."""
+        return {worker: worker.log().count(REREAD) for target, query in self.queries.items()
+                if set(query.tables.values()).intersection(tables) for worker in self.workers[target]}
 
     def truncation(self):
         self._write()
@@ -114,20 +112,19 @@ class Batch:
         self._start()
 
     def long_pause(self):
-        def missing_reload():
+        def missing_reread():
             self.world.check_running()
-            return next((f"seed {self.seed}: no joined table is loaded again: {worker.process.args}\n{worker.log()[-1500:]}"
-                         for worker, count in self._reloads(tables).items() if count == before[worker]), "")
+            return next((f"seed {self.seed}: no table is read again: {worker.process.args}\n{worker.log()[-1500:]}"
+                         for worker, count in self._rereads(tables).items() if count == before[worker]), "")
 
         self._signal(signal.SIGSTOP)
         self._write()
         self._write()
         tables = ["customers", *self.rng.sample(["orders", "payments"], self.rng.randrange(2))]
         self._forget(*tables)
-        before = self._reloads(tables)
+        before = self._rereads(tables)
         self._signal(signal.SIGCONT)
-        # A worker prints these warnings once a second, so its results can be right, and the next step can kill it, before that.
-        self.world.wait(missing_reload)
+        self.world.wait(missing_reread)
 
     def _expected(self):
         versions = {target: query.version for target, query in self.queries.items()}
@@ -139,7 +136,7 @@ class Batch:
             self.world.assertNotIsInstance(results.get(target), str, each.theirs)
             self.world.counts["comparisons with " + ("PostgreSQL" if each.theirs else "a query that ends")] += 1
             if not each.theirs:
-                results[target] = self.world.select(each.as_select, "--on-bad-record", "skip")
+                results[target] = self.world.select(each.ours, "--on-bad-record", "skip")
         return {target: each.rows_of(results[target]) for target, each in versions.items()}
 
     def _difference(self, target, expected):
@@ -183,8 +180,8 @@ class Batch:
         self._end(signal.SIGTERM)
         self.world.end([self.outputs.reader], signal.SIGKILL)
         self.world.counts["tombstones"] += sum(value is None for records in self.outputs.records.values() for _, value in records)
-        for name, pattern in RECOVERIES.items():
-            self.world.counts[name] += sum(bool(re.search(pattern, worker.log())) for worker in self.world.workers)
+        for name, line in RECOVERIES.items():
+            self.world.counts[name] += sum(line in worker.log() for worker in self.world.workers)
 
 
 class GeneratedQueries(TableWorld):

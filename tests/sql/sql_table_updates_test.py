@@ -1,4 +1,4 @@
-"""Readers of a continuous query over tables never see an update as a delete and an insert."""
+"""Readers of a view never see an update as a delete and an insert."""
 import random
 import signal
 import unittest
@@ -7,6 +7,7 @@ from decimal import Decimal
 from table_world import Outputs, TableWorld
 
 ORDERS, LANDS = 12, {0: "PT", 1: "PT", 2: "SE", 3: "NO"}
+STEPS = 4  # that each worker publishes at least
 SOURCE = "FROM orders o JOIN customers c ON c.id = o.customer"
 TOTALS = "count(*) AS n, sum(o.amount) AS total, max(o.amount) AS largest"
 # Each group of `single` has one row, and `exact` loses a group as soon as its count differs.
@@ -25,7 +26,7 @@ class Updates(TableWorld):
     def start_workers(self):
         return [self.insert(f"INSERT INTO {target} {select}") for target, select in QUERIES.items()]
 
-    def await_results(self, outputs):
+    def await_answers(self, outputs):
         def canonical(rows):
             return sorted(sorted((name, str(value)) for name, value in row.items()) for row in rows)
 
@@ -46,20 +47,22 @@ class Updates(TableWorld):
         workers = self.start_workers()
         self.await_topics(*QUERIES)
         outputs = Outputs(self, *QUERIES)
-        self.await_results(outputs)
+        self.await_answers(outputs)
         counts = {target: {key: row["n"] for key, row in outputs.rows(target).items()} for target in QUERIES}
         outputs.records.clear()
 
         for how in (signal.SIGKILL, signal.SIGTERM):
             others = self.start_workers()
-            self.write_orders(self.rng.choices(range(ORDERS), k=200))
+            for _ in range(STEPS):
+                self.write_orders(self.rng.choices(range(ORDERS), k=40))
+                self.await_answers(outputs)
             self.await_groups({f"sql-{target}": 2 for target in QUERIES})
             self.write_orders(self.rng.choices(range(ORDERS), k=200))
             self.end(workers, how)
             workers = others
-        self.await_results(outputs)
+        self.await_answers(outputs)
         for target in QUERIES:
-            self.assertGreater(len(outputs.records[target]), 300, target)
+            self.assertGreater(len(outputs.records[target]), 2 * STEPS, target)
             self.assertEqual({(key, row and row["n"]) for key, row in outputs.records[target]}, set(counts[target].items()), target)
 
 

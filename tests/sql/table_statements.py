@@ -1,4 +1,4 @@
-"""Random continuous queries over the tables of statements.SCHEMA, each with the statement that gives its result in PostgreSQL.
+"""Random views over the tables of statements.SCHEMA, each with the statement that gives its result in PostgreSQL.
 
 They run with bad records skipped. The field `rate` is only in the records, and often no number. A query that reads it, or that has an
 expression which fails for some rows, has no statement for PostgreSQL, which cannot skip a row.
@@ -9,16 +9,16 @@ from rows import comparable
 from statements import Expression
 
 TIMES = {"orders": "at", "payments": "at", "customers": "since"}
-# The tables by alias, the conditions of their joins, and whether a row of the first can have several matches.
+# The tables by alias, and the conditions of their joins.
 SOURCES = [
-    ({"o": "orders"}, [], False),
-    ({"c": "customers"}, [], False),
-    *[({"o": "orders", "c": "customers"}, ["c.id = o.customer"], False)] * 3,
-    ({"c": "customers", "o": "orders"}, ["o.customer = c.id"], True),
-    ({"o": "orders", "b": "orders"}, ["b.id = o.customer"], False),
-    *[({"p": "payments", "o": "orders", "c": "customers"}, ["o.id = p.order_id", "c.id = o.customer"], False)] * 2,
-    ({"o": "orders", "c": "customers", "p": "payments"}, ["c.id = o.customer", "p.order_id = o.id"], True),
-    ({"o": "orders", "c": "customers", "d": "customers"}, ["o.customer = c.id", "d.land = c.land AND d.id % 3 = o.qty"], True)]
+    ({"o": "orders"}, []),
+    ({"c": "customers"}, []),
+    *[({"o": "orders", "c": "customers"}, ["c.id = o.customer"])] * 3,
+    ({"c": "customers", "o": "orders"}, ["o.customer = c.id"]),
+    ({"o": "orders", "b": "orders"}, ["b.id = o.customer"]),
+    *[({"p": "payments", "o": "orders", "c": "customers"}, ["o.id = p.order_id", "c.id = o.customer"])] * 2,
+    ({"o": "orders", "c": "customers", "p": "payments"}, ["c.id = o.customer", "p.order_id = o.id"]),
+    ({"o": "orders", "c": "customers", "d": "customers"}, ["o.customer = c.id", "d.land = c.land AND d.id % 3 = o.qty"])]
 
 
 @dataclass
@@ -27,7 +27,6 @@ class Version:
     ours: str
     theirs: str | None
     values: list
-    as_select: str  # for a query that ends
 
     def rows_of(self, result):
         """Of equal keys or extremes any may be shown, so their scales do not count."""
@@ -43,13 +42,12 @@ class Version:
 
 
 class TableQuery:
-    """Its state depends on the sources, keys and aggregates, which stay. change() draws the rest anew."""
+    """The sources, keys and aggregates stay. change() draws the rest anew."""
 
     def __init__(self, generator, shape, is_joined, has_bad_rows):
         self.generator, self.shape, self.has_bad_rows = generator, shape, has_bad_rows
-        self.tables, conditions, self.has_many_matches = generator.pick(*(each for each in SOURCES if each[1] or not is_joined))
+        self.tables, conditions = generator.pick(*(each for each in SOURCES if each[1] or not is_joined))
         (self.first, self.first_table), *joined = self.tables.items()
-        self.joined_tables = {table for _, table in joined}
         self.source = f"{self.first_table} {self.first}"
         for count, ((alias, table), condition) in enumerate(zip(joined, conditions), 2):
             generator.use(**dict(list(self.tables.items())[:count]))
@@ -80,7 +78,7 @@ class TableQuery:
                                 Expression(f"count(DISTINCT {number}::numeric)", "bigint")),
                            *(generator.aggregate() for _ in range(pick(0, 1, 2, 3)))]
         if self.has_bad_rows:
-            self.aggregates.append(Expression(f"count({self.bad_value().text})", "bigint"))  # last, for without_bad_match()
+            self.aggregates.append(Expression(f"count({self.bad_value().text})", "bigint"))
         self.size, self.hops = pick(120, 300, 86400), pick(1, 1, 2, 3)
         self.key_names = {f"c{i}" for i in range(len(self.keys) + (self.shape == "windows"))}
 
@@ -97,20 +95,8 @@ class TableQuery:
         generator = self.generator
         last = [Expression(name, kind) for name, kind in generator.columns if name.startswith(f"{list(self.tables)[-1]}.")]
         values = [generator.pick(*last), generator.value(2), generator.value(1), *[self.bad_value()] * self.has_bad_rows]
-        rest = f"FROM {self.source} WHERE {where}"
-        # A row with several results is bad.
-        ours = f"SELECT {generator.items(values)} {rest}"
-        return Version(ours,
-                       f"SELECT * FROM (SELECT {generator.items(values)}, count(*) OVER (PARTITION BY {self.first}.id) AS n {rest}) r "
-                       "WHERE n = 1", values, ours)
-
-    def without_bad_match(self, where):
-        """A continuous query skips a row of the first table with all its matches, and a query that ends only the bad match."""
-        if not (self.has_bad_rows and self.has_many_matches):
-            return where
-        key, rest = f"{self.first}._key", f"FROM {self.source} WHERE {where} GROUP BY 1"
-        counts = f"SELECT {key} AS k, count(*) + 0 * {self.aggregates[-1].text} AS n {rest} UNION ALL SELECT {key}, -count(*) {rest}"
-        return f"{where} AND {key} IN (SELECT s.k FROM ({counts}) s GROUP BY 1 HAVING sum(s.n) = 0)"
+        statement = f"SELECT {generator.items(values)} FROM {self.source} WHERE {where}"
+        return Version(statement, statement, values)
 
     def groups(self, where):
         pick, has_windows = self.generator.pick, self.shape == "windows"
@@ -134,21 +120,17 @@ class TableQuery:
         def select(source, condition, keys):
             return f"SELECT {self.generator.items(values)} FROM {source} WHERE {condition}{' GROUP BY ' * bool(keys)}{', '.join(keys)}"
 
-        ours, as_select = (select(self.source, each, our_keys) + f" HAVING {having}" * (having != "true")
-                           for each in (where, self.without_bad_match(where)))
-        return Version(ours, select(their_source, their_where, their_keys) + f" HAVING {having} AND count(*) <> {divisor}", values,
-                       as_select)
+        return Version(select(self.source, where, our_keys) + f" HAVING {having}" * (having != "true"),
+                       select(their_source, their_where, their_keys) + f" HAVING {having} AND count(*) <> {divisor}", values)
 
 
 def draw_queries(generator, count):
-    """Any six in a row have every shape. Rows without a join are left out: they stop at missed deletions."""
-    kinds = [("groups", True, False), ("rows", True, False), ("total", False, False), ("windows", False, False),
+    """Any six in a row have every shape."""
+    kinds = [("groups", True, False), ("rows", False, False), ("total", False, False), ("windows", False, False),
              ("groups", False, False), (None, True, True)]
     queries = []
     while len(queries) < count:
         shape, is_joined, has_bad_rows = kinds[len(queries) % len(kinds)]
-        query = TableQuery(generator, shape or generator.pick("groups", "groups", "rows", "total", "windows"), is_joined, has_bad_rows)
-        # A query that ends gives all results of a row with several, so it cannot tell the result.
-        if not (query.shape == "rows" and query.has_many_matches and has_bad_rows):
-            queries.append(query)
+        shape = shape or generator.pick("groups", "groups", "rows", "total", "windows")
+        queries.append(TableQuery(generator, shape, is_joined, has_bad_rows))
     return queries
