@@ -26,7 +26,7 @@ class QueryWorld(StateWorld, TableWorld):
     def query(self, select, count, *flags):
         return self.settle("sql-out", "out", count, "sql", *flags, f"INSERT INTO out {select}")
 
-    def results(self):
+    def values_written(self):
         return [list(value.values()) for _, value in self.written("out")]
 
 
@@ -90,11 +90,12 @@ class Tables(QueryWorld):
         self.follow(self.COPY + " AND id >= 10")
         self.check_written_once(10)
 
-    def test_a_copy_keeps_the_result_of_a_skipped_row_and_says_so(self):
+    def test_a_copy_deletes_the_result_of_a_skipped_row(self):
         self.open("0.4", "copy")
         self.put("orders", [("1", {"id": 1, "amount": "n/a"})])
-        self.assertIn("the row's earlier result stays in the output", self.query(self.COPY, self.WRITTEN, "--on-bad-record", "skip"))
-        self.check_written_once(0)
+        self.query(self.COPY, self.WRITTEN + 1, "--on-bad-record", "skip")
+        self.assertNotIn("1", self.results("out"))
+        self.check_written_once(1)
 
     @made_by("0.4")
     def make_join(self):
@@ -120,7 +121,7 @@ class Tables(QueryWorld):
         self.open("0.4", "changes")
         self.change(range(3), 3)
         self.assertIn("changes() counts every version of a row", self.follow(self.CHANGES))
-        self.assertEqual(self.results()[-1], [self.ORDERS + 5 + 3, self.ORDERS + 5 * 2 + 3 * 3])
+        self.assertEqual(self.values_written()[-1], [self.ORDERS + 5 + 3, self.ORDERS + 5 * 2 + 3 * 3])
 
 
 class Streams(QueryWorld):
@@ -140,24 +141,26 @@ class Streams(QueryWorld):
         self.stream("t", self.sales("5T23:30", "6T00:30", "6T12:00"))
         self.query(self.DAYS, 1, *self.BERLIN, *PROMPT)
 
-    def test_windows_of_days_stay_in_utc(self):
+    def test_windows_of_days_go_on_as_24_hours(self):
         self.open("0.4", "days")
         self.produce("t", self.sales("7T00:30", "9T12:00"))
-        self.assertIn("keeps its windows", self.query(self.DAYS, 2, *self.BERLIN, *PROMPT))
-        self.assertEqual(self.results(), 2 * [["", 2, 0.5]])
+        self.fails(1, "'24 hours'", "sql", *self.BERLIN, *PROMPT, f"INSERT INTO out {self.DAYS}")
+        self.query(self.DAYS.replace("1 day", "24 hours"), 2, *self.BERLIN, *PROMPT)
+        self.assertEqual(self.values_written(), [["", 2, 0.5], ["", 2, 0]])
 
     @made_by("0.4")
     def make_groups(self):
         self.stream("t", [{"a": a, "x": 1} for a in (1, "", None, "2026-01-05T10:00:00Z", "2026-01-05T11:00:00+01:00")])
         self.query(self.GROUPS, 5)
 
-    def test_groups_stay_as_they_are(self):
+    def test_the_spellings_of_a_time_become_one_group(self):
         self.open("0.4", "groups")
-        keys = [row[0] for row in self.results()]
+        keys = [row[0] for row in self.values_written()]
         self.assertEqual(len(set(keys)), 5)
         self.produce("t", [{"a": a, "x": 10} for a in (1, "", None, "2026-01-05T10:00:00Z", "2026-01-05T11:00:00+01:00")])
-        self.query(self.GROUPS, 10)
-        self.assertEqual(self.results()[5:], [[key, 2, 11] for key in keys])
+        self.query(self.GROUPS, 5 + 2 + 4)
+        self.assertCountEqual([list(each.values()) for each in self.results("out").values()],
+                              [[1, 2, 11], ["", 2, 11], [None, 2, 11], ["2026-01-05T10:00:00Z", 4, 22]])
 
     @made_by("0.4")
     def make_pairs(self):
@@ -168,14 +171,14 @@ class Streams(QueryWorld):
 
     def test_a_join_of_streams_finds_the_waiting_records(self):
         self.open("0.4", "pairs")
-        self.assertEqual(self.results(), [[1, 10]])
+        self.assertEqual(self.values_written(), [[1, 10]])
         for topic, first in ("orders", 4), ("payments", 2):
             self.produce(topic, [{"id": first, "at": MIDNIGHT + 5, "amount": 20}])
         self.query(self.PAIRS, 3, *PROMPT)
         for topic in "orders", "payments":
             self.produce(topic, [{"id": 9, "at": MIDNIGHT + 3600_000, "amount": 90}])
         self.query(self.PAIRS, 5, *PROMPT)
-        self.assertCountEqual(self.results(), [[1, 10], [2, 20], [3, None], [4, 40], [9, 90]])
+        self.assertCountEqual(self.values_written(), [[1, 10], [2, 20], [3, None], [4, 40], [9, 90]])
 
     @made_by("0.4")
     def make_lookup(self):
@@ -188,7 +191,7 @@ class Streams(QueryWorld):
         self.put("customers", [("1", {"id": 1, "land": "SE"})])
         self.produce("orders", [{"id": 2, "customer": 1}])
         self.query(self.LOOKUP, 2)
-        self.assertEqual(self.results(), [[1, "PT"], [2, "SE"]])
+        self.assertEqual(self.values_written(), [[1, "PT"], [2, "SE"]])
 
 
 class Flags(QueryWorld):
