@@ -12,7 +12,7 @@ from pathlib import Path
 from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaException, Producer, TopicPartition
 from continuous_cases import CASES, Backlog, Case, Results
 from flink_job import flink_command
-from sql_processes import as_view, compiler_seconds, cpu_seconds, one_node
+from sql_processes import compiler_seconds, cpu_seconds, one_node
 from world import BINARY, PATIENCE, World
 
 PARTITIONS = 4
@@ -81,7 +81,7 @@ def working(world: World, command: list[str]) -> Iterator[subprocess.Popen[bytes
 def pessoa_command(case: Case) -> list[str]:
     select = case.select.format(time="millis")
     return [BINARY, "sql", "--memory", f"{MEBIBYTES}MiB", *(["--grace", "0s"] if "{time}" in case.select else []),
-            "INSERT INTO results " + (as_view(select) if case.over_tables else select)]
+            "INSERT INTO results " + select]
 
 
 def write_uncommitted(producer: Producer, backlog: Backlog) -> None:

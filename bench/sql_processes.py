@@ -1,4 +1,4 @@
-"""What the benchmarks of SQL share: a node of their own, the CPU time of a process, and the statement of a view."""
+"""What the benchmarks of SQL share: a node of their own, and the CPU time of a process."""
 import os
 import subprocess
 from collections.abc import Iterator
@@ -17,10 +17,6 @@ def one_node() -> Iterator[World]:
         yield world
     finally:
         world.clean()
-
-
-def as_view(select: str) -> str:
-    return f"WITH answer AS ({select}) SELECT * FROM answer"
 
 
 def _seconds(stat: str) -> float:

@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from sql_processes import as_view, cpu_seconds
+from sql_processes import cpu_seconds
 from world import BINARY, World
 
 SHOPS, LANDS = 1000, 10
@@ -77,7 +77,7 @@ def inserting(world: World, select: str, *flags: str) -> Iterator[tuple[subproce
 
 def measure_memory(world: World, rows: int, mebibytes: int) -> None:
     for topic, count, memory in (("tenth", rows // 10, mebibytes), ("orders", rows, mebibytes), ("orders", rows, 100 * mebibytes)):
-        with inserting(world, as_view(SELECT.format(topic)), "--memory", f"{memory}MiB") as (worker, output):
+        with inserting(world, SELECT.format(topic), "--memory", f"{memory}MiB") as (worker, output):
             output.await_count(count)
             print(f"{count:,} rows with --memory {memory}MiB: {cpu_seconds(worker):.2f} CPU s, {peak_mebibytes(worker):.0f} MiB at most",
                   flush=True)
@@ -99,7 +99,7 @@ def send(writer: subprocess.Popen[bytes], **row: object) -> float:
 
 def measure_delays(world: World, rows: int, changes: int) -> bool:
     draw = random.Random(2)
-    with (inserting(world, as_view(SELECT.format("tenth"))) as (worker, output),
+    with (inserting(world, SELECT.format("tenth")) as (worker, output),
           running(world, "produce", "tenth", "--key-field", "id") as orders,
           running(world, "produce", "shops", "--key-field", "name") as shops):
         def add_order(number: int) -> float:

@@ -11,6 +11,7 @@ from browser import Browser
 from console_world import MARKUP, ConsoleWorld
 from tier import long_test
 
+HOURS = "SELECT count(*) FROM orders GROUP BY tumble(_time, '1 hour')"
 EXACT = '{"id":9223372036854775807123,"price":1.10,"tags":[9007199254740993]}'
 
 
@@ -56,7 +57,8 @@ class Queries(ConsoleWorld):
         result = self.select(statement, skipBadRecords=True)
         self.assertEqual((result["rows"][0][0], result["badRecords"], result["skippedTombstones"]), (3, 2, 1))
         self.assertRegex(result["firstBadRecord"], "offset 1: .*many")
-        self.assertRegex(result["warnings"][0], "absent is NULL")
+        self.assertEqual(result["warnings"], [])
+        self.assertRegex(self.select(HOURS, timeZone="+05:30")["warnings"][0], "aligned to UTC")
         self.assertRegex(result["notices"][0], "read as UTC")
         zoned = self.select(statement, skipBadRecords=True, timeZone="+01:00")
         self.assertEqual((zoned["rows"][0][1][:16], zoned["notices"]), ("2026-01-02T02:04", []))
@@ -196,8 +198,11 @@ class Queries(ConsoleWorld):
         browser.see("topic faulty, partition 0, offset 1", ".notice.bad")
         browser.find("[name=skipBadRecords]").click()
         browser.click("Run")
-        for text in "Skipped 2 bad records", "1 tombstone skipped", "absent is NULL", "read as UTC", "--on-bad-record skip":
+        for text in "Skipped 2 bad records", "1 tombstone skipped", "read as UTC", "--on-bad-record skip":
             browser.see(text, "main")
+        browser.find("[name=timeZone]").send_keys("+05:30")
+        run(HOURS)
+        browser.see("aligned to UTC", ".notice.warn")
         self.hold_transaction(self.api, "orders", "loader")
         run("SELECT count(*) FROM orders")
         browser.see("transaction 'loader'", ".notice")

@@ -302,6 +302,25 @@ class OneNode(Disks):
         self.assertEqual(self.files_with(b"private-") + self.files_with(b"PRIVATE-"), [])
 
     @long_test
+    def test_a_deleted_bad_row_leaves_the_reports_of_a_view(self):
+        def await_report(holds):
+            def is_reported():
+                return holds(self.run_command("streams", "describe", "sql-total").out)
+            self.node.until(is_reported)
+            self.assertTrue(is_reported())
+        self.ok("topic", "create", "orders", "-p", "1", *TABLE)
+        self.write("orders", '1={"n":1}')
+        self.spawn("sql", "INSERT INTO total SELECT sum(n) AS n FROM orders", "--state-dir", self.path("state"))
+        self.node.until(lambda: self.run_command("consume", "total", "-e").out)
+        self.write("orders", '2={"n":"private-ana"}')
+        await_report(lambda text: b"private-" in text)
+        self.write("orders", "2=GONE")
+        await_report(lambda text: b"running" in text and b"private-" not in text)
+        for topic in "orders", "sql-total._reports.changelog", "sql-total.view.changelog":
+            self.fails(1, "may be left", "topic", "compact", topic)
+        self.assertEqual(self.files_with(b"private-"), [])
+
+    @long_test
     def test_an_iceberg_table_is_named(self):
         self.ok("topic", "create", "orders", "-p", "1", *TABLE)
         self.write("orders", '1={"land":"pt"}')
