@@ -1,5 +1,6 @@
 """An INSERT that runs as a view: its output, its workers, and its one recovery."""
 import json
+import re
 import signal
 import threading
 import time
@@ -251,7 +252,7 @@ class Outputs(ViewWorld):
         self.put("totals", [("stale", {"n": 9})])
         for _ in range(3):
             refused = self.fails(1, "pessoa topic", "sql", SUMS).err.decode()
-            self.ok(*refused[refused.rindex("pessoa topic"):].partition(";")[0].split()[1:])
+            self.ok(*re.search("pessoa (topic (alter|owner) [^;\n]*)", refused)[1].split())
         self.insert(SUMS)
         self.await_results("totals", {"a": {"n": 1}})
 

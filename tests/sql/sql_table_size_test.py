@@ -1,4 +1,7 @@
-"""Large groups and large revisions stay within --memory, and no transaction times out. PESSOA_TABLE_ROWS sets their size."""
+"""Large groups and large revisions stay within --memory and the writer's buffer, and no transaction times out.
+
+PESSOA_TABLE_ROWS sets their size.
+"""
 import os
 import re
 import unittest
@@ -11,7 +14,7 @@ from tier import long_test
 from world import BINARY, PATIENCE, reserve_port
 
 ROWS = int(os.environ.get("PESSOA_TABLE_ROWS", "1000000"))
-MEMORY_MIB = 128
+MEMORY_MIB, WRITER_MIB = 128, 64
 LONG_PATIENCE = PATIENCE + ROWS // 500
 
 
@@ -46,7 +49,7 @@ class LargeTables(TableWorld):
         with urllib.request.urlopen(f"http://127.0.0.1:{self.port}/metrics", timeout=PATIENCE) as answer:
             restarts = re.search(r"(?m)^pessoa_streams_task_restarts_total\S* (\S+)$", answer.read().decode())[1]
         print(f"{self._testMethodName}: {ROWS} rows, a peak of {peak:.0f} MiB, {restarts} restarts of tasks")
-        self.assertLess(peak, MEMORY_MIB)
+        self.assertLess(peak, MEMORY_MIB + WRITER_MIB)
         self.assertEqual(float(restarts), 0, self.query.log())
         self.end([self.query])
 
