@@ -248,7 +248,7 @@ class Outputs(ViewWorld):
     def test_each_refusal_names_the_command_that_cures_it(self):
         self.ok("topic", "create", "sales", "-c", "retention.ms=1h")
         self.produce("sales", [{"shop": "a", "n": 1}])
-        self.ok("topic", "create", "totals")
+        self.ok("topic", "create", "totals", "-c", "retention.ms=1d")
         self.put("totals", [("stale", {"n": 9})])
         for _ in range(3):
             refused = self.fails(1, "pessoa topic", "sql", SUMS).err.decode()
