@@ -551,7 +551,9 @@ def test_a_query_that_follows_fails_at_a_gap(scene, topic):
             process.terminate()
             bound.cancel()
         return Outcome(process.returncode == 0, numbers, scene.log.read_text())
-    test_retention_that_overtakes_the_reader(scene, Reader(follow, "waits", "fails"), topic)
+    outcome = read_around(scene, Reader(follow, "waits", "fails"), topic,
+                          lambda: scene.cluster.admin().delete_records((topic, 0), KEPT_FROM), awaits_last=True)  # behind its sample
+    assert not outcome.succeeded and re.search(rf"{topic}.*(offset|lost records)", outcome.said), outcome.said
     assert follow(scene, topic).numbers == list(range(KEPT_FROM, COUNT))
 
 
