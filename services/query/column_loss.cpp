@@ -27,7 +27,7 @@ std::string advise_on_loss(const sql::plan& of, const sql::source_plan& source, 
   auto out = joined("if it was renamed, write ",
                     source.is_table ? "its new name" : "coalesce(NEW_NAME, " + column + ")",
                     " in the statement; if it was dropped, take it out");
-  if (!of.grouping && !of.stream_join) return out;
+  if (of.is_view() || (!of.grouping && !of.stream_join)) return out;
   return joined(out, ". If the new statement does not fit the stored state, start over with: ",
                 command_for("streams reset", application, "--yes"), "; ",
                 command_for("topic delete", target, "--yes"));

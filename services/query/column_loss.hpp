@@ -6,7 +6,7 @@
 
 namespace pessoa::query {
 
-// Error: invalid_config, with a remedy.
+// Error: invalid_config, with a remedy. `target` and `application` do not matter for a view.
 client::result<void> report_column_losses(const sql::plan& of, const sql::read_columns& columns,
                                           const std::string& application, const std::string& target,
                                           const std::function<void(const std::string&)>& warn);

@@ -242,7 +242,12 @@ client::result<planned_query> plan_query(const client::cluster& cluster, sql::st
   for (const auto& source : out.plan->sources)
     out.topics.push_back(topics.at(source.topic));
   if (!options.samples) return out;
-  PESSOA_TRY(auto added, take_samples(cluster, out));
+  if (setup.on_valid_text) setup.on_valid_text();
+  auto taken = take_samples(cluster, out, setup.has_changed);
+  while (!taken && taken.error().code == ec::timed_out && out.decoding.parts.any() && setup.on_registry_outage
+         && setup.on_registry_outage(taken.error()))
+    taken = take_samples(cluster, out, setup.has_changed);
+  PESSOA_TRY(auto added, std::move(taken));
   if (added.empty()) return out;
   options.samples->merge(added);
   PESSOA_TRY(out.plan, make_plan());

@@ -27,6 +27,8 @@ struct query_setup {
   // Of a continuous query: those that it has stored. The plan has these, and new ones for its other fields.
   std::optional<sql::field_samples> samples = {};
   bool is_view = false, copies_stored_keys = false; // see sql::plan_options
+  bool has_changed = false;                 // since the samples were stored, so its fields are checked again
+  std::function<void()> on_valid_text = {}; // later errors are those of the records
 };
 
 // Errors also: unknown_topic; invalid_argument for a statement outside the subset.

@@ -198,7 +198,9 @@ private:
     }
     for (auto& [key, parts] : by_key) {
       std::ranges::sort(parts, [this](const entry& a, const entry& b) {
-        return has_sessions() ? a.time < b.time : a.key < b.key;
+        if (has_sessions()) return a.time < b.time;
+        // The merged group has the spelling of its first part, so one whose result stays comes first.
+        return std::tie(b.group.was_visible, a.key) < std::tie(a.group.was_visible, b.key);
       });
       for (auto next = parts.begin(); next != parts.end();) {
         auto merged = *next;

@@ -22,7 +22,7 @@ class source_sample {
 public:
   source_sample(const planned_query& query, size_t source)
       : topic_(query.topics[source]), plan_(*query.plan), source_(plan_.sources[source]),
-        decoding_(query.decoding, [](const std::string&) {}),
+        decoding_(query.decoding, [this](const std::string& text) { warning_ = text; }),
         survey_(plan_, source, memory_, make_part_decoder(decoding_)),
         reader_(plan_, source, make_part_decoder(decoding_), {}, true) {}
 
@@ -42,10 +42,13 @@ public:
 
   [[nodiscard]] const sql::row_reader& reader() const { return reader_; }
 
-  // A view checks them in all that it has read. Older records may lack a column that the description has.
+  // A view checks them in all that it has read. The records may lack a column that the description has, or that an earlier sample had.
   [[nodiscard]] std::vector<sql::misspelling> find_misspellings() const {
     auto out = plan_.is_view() ? std::vector<sql::misspelling>{} : reader_.misspellings();
-    std::erase_if(out, [this](const auto& each) { return source_.fields[each.slot].described != nullptr; });
+    std::erase_if(out, [this](const auto& each) {
+      const auto& field = source_.fields[each.slot];
+      return field.described != nullptr || field.sample;
+    });
     return out;
   }
 
@@ -64,7 +67,9 @@ public:
 
 private:
   void add(const client::received& record) {
-    decoding_.await(record, [] { return true; });
+    warning_.clear();
+    if (!decoding_.await(record, [this] { return warning_.empty(); }))
+      throw sql::query_failure{client::error{ec::timed_out, warning_}};
     const bool is_sampled = records_ < sample_records;
     if (is_sampled) survey_.add(record);
     if (!record.value) return record.key && is_sampled ? reader_.note_deleted_row(*record.key) : void();
@@ -82,6 +87,7 @@ private:
   const client::topic_info& topic_;
   const sql::plan& plan_;
   const sql::source_plan& source_;
+  std::string warning_; // of the decoding
   schemas::record_decoding decoding_;
   sql::memory_budget memory_{sample_memory_bytes, ""};
   sql::member_survey survey_;
@@ -92,15 +98,16 @@ private:
 
 } // namespace
 
-client::result<sql::field_samples> take_samples(const client::cluster& cluster,
-                                                const planned_query& query) try {
+client::result<sql::field_samples> take_samples(const client::cluster& cluster, const planned_query& query,
+                                                bool checks_all) try {
   sql::field_samples out;
   std::map<size_t, source_sample> samples; // by source
   std::vector<const sql::order_watch*> orders;
   for (size_t index = 0; index < query.topics.size(); ++index) {
     const auto& source = query.plan->sources[index];
-    if (std::ranges::none_of(source.fields,
-                             [&](const auto& each) { return needs_sample(source, each) && !each.sample; }))
+    if (std::ranges::none_of(source.fields, [&](const auto& each) {
+          return needs_sample(source, each) && (checks_all || !each.sample);
+        }))
       continue;
     auto& sample = samples.try_emplace(index, query, index).first->second;
     PESSOA_CHECK(sample.read(cluster));

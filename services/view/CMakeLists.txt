@@ -3,6 +3,7 @@ pessoa_library(pessoa_view PLANTED
   SOURCES
     adoption.cpp
     bad_row_log.cpp
+    cache_file.cpp
     reconciliation.cpp
     spill_files.cpp
     step_reader.cpp

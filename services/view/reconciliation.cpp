@@ -1,6 +1,8 @@
 #include "services/view/reconciliation.hpp"
 
 #include "client/rpc/place_questions.hpp"
+#include "schema/row_headers.hpp"
+#include "services/sql/operators/view_result.hpp"
 #include "services/sql/values/value_codec.hpp"
 
 namespace pessoa::view {
@@ -60,7 +62,11 @@ routine<topic_start> read_output(client::cluster_access& cluster, std::string to
   PESSOA_AWAIT_TRY(const auto ends, ask_offsets(cluster, known.info, client::at_end{}));
   PESSOA_AWAIT_TRY(auto start, find_start(cluster, topic));
   const client::record_visitor note = [&into](const client::received& record) {
-    if (record.key) into.note(*record.key, record.value);
+    const auto json_nulls = captured_row::header_of(record, captured_row::json_nulls_header);
+    const auto encode = [json_nulls](std::string_view value) {
+      return sql::view_result{value, json_nulls}.encode();
+    };
+    if (record.key) into.note(*record.key, record.value.transform(encode));
     return result<void>{};
   };
   for (int32_t index = 0; index < std::ssize(ends); ++index) {

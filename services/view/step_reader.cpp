@@ -1,7 +1,9 @@
 #include "services/view/step_reader.hpp"
 
 #include "client/rpc/place_questions.hpp"
+#include "schema/base/crc32c.hpp"
 #include "schema/base/joined.hpp"
+#include "services/sql/values/value_codec.hpp"
 
 #include <algorithm>
 
@@ -53,6 +55,11 @@ routine<std::vector<client::known_topic>> find_same_topics(client::cluster_acces
   co_return out;
 }
 
+uint32_t checksum_of(const client::received& record) {
+  return crc32c(as_bytes(record.key.value_or(""))) ^ crc32c(as_bytes(record.value.value_or("")))
+         ^ static_cast<uint32_t>(record.timestamp_ms);
+}
+
 } // namespace
 
 client::error outdated(const std::string& why) {
@@ -72,13 +79,42 @@ routine<void> step_reader::open() {
     for (const auto& known : each.partitions)
       questions.push_back({{each.name, known.index}, client::at_start{}});
   PESSOA_AWAIT_TRY(const auto starts, ask_places(cluster_, questions));
+  std::string_view saved = saved_;
   for (size_t input = 0; input < topics.size(); ++input)
-    for (const auto& known : inputs_[input].partitions) {
-      const auto start = starts.at(partitions_.size()).offset.value_or(0);
-      auto& added = partitions_.emplace_back(cluster_, input, topics[input], known.index);
-      added.log_start = added.fetched_end = start;
-    }
+    for (const auto& known : inputs_[input].partitions)
+      add_partition(input, topics[input], known.index, starts.at(partitions_.size()).offset.value_or(0),
+                    saved);
   co_return result<void>{};
+}
+
+// A saved position begins with its last record again. Older disks can have another one under that offset and epoch.
+void step_reader::add_partition(size_t input, const client::known_topic& topic, int32_t index, int64_t start,
+                                std::string_view& saved) {
+  const auto take = [&saved](int64_t otherwise) {
+    return saved.empty() ? otherwise : sql::take_integer(saved);
+  };
+  const auto log_start = take(start), passed_end = take(0), checksum = take(0), epoch = take(-1),
+             mark = take(-1);
+  client::reader_position from;
+  if (passed_end > 0)
+    from = {.offset = passed_end - 1,
+            .epoch = static_cast<int32_t>(epoch),
+            .deletions = client::deletion_watch::resume(mark >= 0 ? std::optional{mark} : std::nullopt)};
+  auto& added = partitions_.emplace_back(cluster_, input, topic, index, from);
+  added.log_start = log_start;
+  added.fetched_end = std::max(start, from.offset);
+  added.passed_end = passed_end;
+  added.last_checksum = static_cast<uint32_t>(checksum);
+}
+
+std::string step_reader::save() const {
+  std::string out;
+  for (const auto& each : partitions_)
+    for (const auto number :
+         {each.log_start, each.passed_end, int64_t{each.last_checksum},
+          int64_t{each.reader.epoch(each.passed_end)}, each.reader.deletions().began_at().value_or(-1)})
+      sql::append_integer(out, number);
+  return out;
 }
 
 // False: a table has no cut yet.
@@ -122,6 +158,9 @@ result<bool> step_reader::fetch(partition& at) {
   has_met_gap_ = has_met_gap_ || slice->has_met_compaction;
   at.held = std::move(slice->records);
   at.next = 0;
+  if (at.holds_records() && at.position() < at.passed_end
+      && checksum_of(at.held[at.next++]) != at.last_checksum)
+    return outdated(to_string(at.reader.at()) + " has other records than the saved state has read");
   const auto before = std::exchange(at.fetched_end, std::max(at.fetched_end, slice->position.value_or(0)));
   return at.fetched_end > before;
 }
@@ -132,6 +171,7 @@ result<bool> step_reader::advance(partition& at) {
   if (!at.holds_records()) {
     PESSOA_TRY(has_moved, fetch(at));
   }
+  const auto first = at.next;
   for (; at.holds_records() && at.position() < at.step_end; ++at.next, ++records_read_) {
     if (!visit_(at.input, at.held[at.next])) {
       cluster_.step_within(decoder_pause);
@@ -140,6 +180,7 @@ result<bool> step_reader::advance(partition& at) {
     at.passed_end = at.position() + 1;
     has_moved = true;
   }
+  if (at.next > first) at.last_checksum = checksum_of(at.held[at.next - 1]);
   return has_moved;
 }
 

@@ -30,6 +30,11 @@ public:
   // `inputs` are distinct, and as they were at the planning.
   step_reader(client::cluster_access& cluster, std::vector<client::topic_info> inputs, visitor visit);
 
+  // Where it is, for a later reader of the same inputs. Requires: a step has ended.
+  [[nodiscard]] std::string save() const;
+  // The first step then goes on from there, or finds that it is outdated().
+  void resume(std::string saved) { saved_ = std::move(saved); }
+
   // Its ends are no older than the call. After an error it can be called again, unless that is outdated().
   routine<void> read_step();
   // Whether records have come since the last step. Error: outdated().
@@ -49,8 +54,9 @@ public:
 
 private:
   struct partition {
-    partition(client::cluster_access& cluster, size_t of, const client::known_topic& topic, int32_t index)
-        : input(of), id(topic.id), reader(cluster, {topic.info.name, index}, topic.id) {}
+    partition(client::cluster_access& cluster, size_t of, const client::known_topic& topic, int32_t index,
+              const client::reader_position& from)
+        : input(of), id(topic.id), reader(cluster, {topic.info.name, index}, topic.id, from) {}
 
     // The records below it have been passed on.
     [[nodiscard]] int64_t position() const { return holds_records() ? held[next].offset : fetched_end; }
@@ -62,9 +68,12 @@ private:
     client::records held = {};
     size_t next = 0;
     int64_t log_start = 0, fetched_end = 0, passed_end = 0, step_end = 0;
+    uint32_t last_checksum = 0; // of the record before `passed_end`
   };
 
   routine<void> open();
+  void add_partition(size_t input, const client::known_topic& topic, int32_t index, int64_t start,
+                     std::string_view& saved);
   routine<bool> find_ends();
   routine<void> read_to_ends();
   result<bool> advance(partition& at);
@@ -76,7 +85,7 @@ private:
   std::list<partition> partitions_;
   bool has_met_gap_ = false; // since the ends were found
   uint64_t records_read_ = 0;
-  std::string awaited_;
+  std::string awaited_, saved_;
 };
 
 } // namespace pessoa::view

@@ -8,6 +8,9 @@
 #include "schema/topic_config.hpp"
 #include "services/query/name_check.hpp"
 #include "services/query/part_decoder.hpp"
+#include "services/sql/planner/type_record.hpp"
+#include "services/sql/values/value_codec.hpp"
+#include "services/types/time_text.hpp"
 
 #include <algorithm>
 
@@ -63,24 +66,31 @@ result<void> check_keeps_rows(const sql::plan& of, const client::topic_info& inp
           + advise_copy(of, input.name));
 }
 
-// Replaced versions of its rows may still have a column that was renamed or dropped. An owner's rows have no others than those
-// that it describes; elsewhere a test for NULL shows that an absent one is meant.
+// An owner's rows have only the columns that it describes, but their replaced versions may have others.
 result<void> check_columns(const sql::source_plan& source, const client::topic_info& topic) {
-  if (!source.is_table || !source.description || source.description->is_open) return {};
+  if (topic.owner.empty() || !source.is_table || !source.description || source.description->is_open)
+    return {};
   for (const auto& each : source.fields) {
     if (each.from != sql::field::origin::member || each.is_star() || each.is_guess
         || each.use.choice != nullptr)
       continue;
     const auto& name = each.path.front().name;
-    const bool may_be_absent = topic.owner.empty() && (each.is_tested_for_null || each.has_alternative);
-    if (may_be_absent || source.description->find(name) != nullptr) continue;
+    if (source.description->find(name) != nullptr) continue;
     return client::with_remedy(
-        ec::invalid_config,
-        joined("the description of topic ", topic.name, " has no column ", pessoa::quoted(name)),
-        "if it was renamed or dropped, start the view with a statement that follows; "
-            + cited(command_for("topic columns", topic.name)) + " shows the columns");
+        ec::invalid_config, joined("topic ", topic.name, " has no column ", pessoa::quoted(name)),
+        "write one of those that " + cited(command_for("topic columns", topic.name)) + " shows");
   }
   return {};
+}
+
+// It changes with the zone's data.
+size_t digest_of_rules(const types::time_zone& zone) {
+  constexpr int64_t days_max = 200 * 366;
+  if (zone.name().empty()) return 0;
+  std::string offsets;
+  for (auto day = -days_max; day < days_max; ++day)
+    sql::append_integer(offsets, zone.offset_at(day * types::micros_per_day));
+  return std::hash<std::string>{}(offsets);
 }
 
 bool passes(const client::error& why) { return !is_outdated(why) && !client::is_permanent(why); }
@@ -118,7 +128,64 @@ view_cache::view_cache(client::cluster_access& cluster, const view_setup& setup,
               [this](size_t input, const client::received& record) { return add(input, record); }),
       inputs_checked_at_(cluster.now()), purged_at_(cluster.now()),
       purge_interval_(std::chrono::milliseconds{
-          find_erasure_bound_ms(query_).value_or(max_compaction_lag_default_ms) / 2}) {}
+          find_erasure_bound_ms(query_).value_or(max_compaction_lag_default_ms) / 2}) {
+  load();
+}
+
+// -- the saved state ---
+
+std::string view_cache::identity() const {
+  const auto& plan = *query_.plan;
+  auto out = joined(setup_.saved.identity, sql::type_record{.samples = plan.samples}.encode(),
+                    digest_of_rules(plan.zone));
+  for (size_t source = 0; source < plan.sources.size(); ++source) {
+    const auto& [topic, read] = std::tie(query_.topics[source], plan.sources[source]);
+    out += joined('\n', topic.id, ' ', topic.partitions.size(), ' ', topic.owner,
+                  read.is_table ? " table " : " stream ",
+                  read.description ? types::encode_description(*read.description) : "");
+  }
+  return out;
+}
+
+void view_cache::load() {
+  if (setup_.saved.env == nullptr) return;
+  try {
+    setup_.saved.read([this](const sql::state_reader& read) {
+      if (read() != identity()) return setup_.saved.remove();
+      auto counts = read();
+      saved_records_ = loaded_records_ = static_cast<uint64_t>(sql::take_integer(counts));
+      time_micros_ = sql::take_integer(counts);
+      reader_.resume(std::string{read()});
+      view_.load(read);
+      has_checked_names_ = true;
+      setup_.say("the view goes on from its saved state");
+    });
+  } catch (const sql::data_error& damage) {
+    throw sql::query_failure{outdated(joined("its saved state is damaged: ", damage.what()))};
+  }
+}
+
+void view_cache::save() {
+  const auto records = loaded_records_ + reader_.records_read();
+  if (setup_.saved.env == nullptr || !has_stepped_ || records < setup_.saved.records_min
+      || records == saved_records_)
+    return;
+  saved_records_ = records;
+  view_.step(time_micros_, std::bind_front(&view_cache::add_change, this));
+  const auto written = setup_.saved.write([&](const sql::state_writer& write) {
+    std::string counts;
+    sql::append_integer(counts, static_cast<int64_t>(records));
+    sql::append_integer(counts, time_micros_);
+    for (const auto& each : {identity(), counts, reader_.save()})
+      write(each);
+    view_.save(write);
+  });
+  if (!written)
+    setup_.warn("the view's state cannot be saved, so the next worker reads all input: "
+                + written.error().message);
+}
+
+// -- steps ---
 
 bool view_cache::add(size_t input, const client::received& record) {
   if (!decoding_.is_ready(record)) return false;
@@ -148,6 +215,8 @@ routine<void> view_cache::step(int64_t earliest_micros) {
 
 routine<void> view_cache::follow(duration patience) {
   purge_if_due();
+  // So saving costs at most as much as reading has.
+  if (loaded_records_ + reader_.records_read() >= 2 * saved_records_) save();
   if (cluster_.now() >= inputs_checked_at_ + input_check_interval) {
     PESSOA_AWAIT(const auto checked, reader_.check_inputs());
     if (!checked && !passes(checked.error())) co_return checked;
@@ -171,7 +240,8 @@ routine<void> view_cache::follow(duration patience) {
 
 result<void> view_cache::end_step() {
   const auto& plan = *query_.plan;
-  PESSOA_CHECK(check_names());
+  if (!has_checked_names_) PESSOA_CHECK(check_names());
+  has_stepped_ = true;
   time_micros_ = std::max(time_micros_, cluster_.core()->wall().value() * 1000);
   PESSOA_ASSERT(next_change_.empty());
   view_.step(time_micros_, std::bind_front(&view_cache::add_change, this));
@@ -204,6 +274,10 @@ void view_cache::drop_changes() {
 void view_cache::purge_if_due() {
   if (!view_.tables().is_purge_due() && cluster_.now() < purged_at_ + purge_interval_) return;
   view_.tables().purge();
+  if (saved_records_ != loaded_records_ + reader_.records_read()) {
+    setup_.saved.remove();
+    saved_records_ = 0;
+  }
   purged_at_ = cluster_.now();
 }
 
@@ -214,7 +288,9 @@ result<void> view_cache::check_names() {
   };
   for (size_t source = 0; source < plan.sources.size(); ++source)
     for (const auto& each : view_.scan(source).reader().misspellings())
-      if (!query::is_in_other_branch(plan, source, each.slot, has_member))
+      // The rows may lack a column that the description has.
+      if (plan.sources[source].fields[each.slot].described == nullptr
+          && !query::is_in_other_branch(plan, source, each.slot, has_member))
         return query::fail_misspelling(plan.sources[source].topic, each).why;
   return {};
 }

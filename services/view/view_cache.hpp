@@ -3,9 +3,11 @@
 
 #include "services/query/query.hpp"
 #include "services/sql/operators/view.hpp"
+#include "services/view/cache_file.hpp"
 #include "services/view/step_reader.hpp"
 
 #include <map>
+#include <set>
 
 namespace pessoa::view {
 
@@ -16,11 +18,13 @@ struct view_setup {
   size_t memory_bytes = 256 << 20;
   // For the state beyond that. Its argument is the memory for buffers. Empty: the view fails there.
   std::function<std::unique_ptr<sql::spill_store>(size_t)> open_disk = {};
+  cache_file saved = {};
   bool skips_bad_rows = false;
+  std::set<std::string> read_columns = {}; // that earlier workers have recorded
   std::function<void(const std::string&)> say, warn;
 };
 
-// Error: invalid_config, for an input that loses rows without a tombstone, or a table whose description lacks a column that is read.
+// Error: invalid_config, for an input that loses rows without a tombstone, or an owned table that lacks a column that is read.
 result<void> check_inputs(const query::planned_query& query);
 
 // The shortest time within which one of the inputs erases a deleted value; none if that is the default.
@@ -40,6 +44,8 @@ public:
   // The same once records have come. After `patience` only the clock moves.
   routine<void> follow(duration patience);
 
+  // If that spares the next worker enough. Afterwards it must be dropped, unless its last step has ended.
+  void save();
   // For a step that waits long. follow() does it by itself.
   void purge_if_due();
 
@@ -62,6 +68,8 @@ public:
   [[nodiscard]] sql::memory_budget::account& result_memory() { return result_memory_; }
 
 private:
+  [[nodiscard]] std::string identity() const;
+  void load();
   bool add(size_t input, const client::received& record);
   routine<void> read_step();
   result<void> end_step();
@@ -84,6 +92,8 @@ private:
   duration cut_pause_{}; // grows while records wait for a cut
   instant inputs_checked_at_, purged_at_;
   duration purge_interval_;
+  bool has_stepped_ = false, has_checked_names_ = false;
+  uint64_t loaded_records_ = 0, saved_records_ = 0; // that it had read, also under former workers
 };
 
 } // namespace pessoa::view

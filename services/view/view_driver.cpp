@@ -2,6 +2,8 @@
 
 #include "client/worker/remedy.hpp"
 #include "schema/base/joined.hpp"
+#include "services/query/column_loss.hpp"
+#include "services/query/schema_watch.hpp"
 
 #include <algorithm>
 
@@ -14,6 +16,7 @@ using namespace std::chrono_literals;
 // The clock moves at least so often, and a caller gets its turn.
 constexpr duration clock_interval = 100ms, turn_time = 200ms;
 constexpr duration silent_wait_max = 1s, wait_report_interval = 30s;
+constexpr duration planning_pause = 1s; // the servers of another registry may disagree for a while
 
 client::client_config config_for_reading(client::client_config config, size_t memory_bytes) {
   config.group.clear();
@@ -43,20 +46,55 @@ bool view_driver::work_until(const std::function<bool()>& is_done) {
 result<bool> view_driver::advance() {
   try {
     auto stepped = work_on_step();
-    if (!stepped) drop_cache();
+    // An outage says nothing about the saved state.
+    if (!stepped && cache_ && !cluster_.closed()) drop_cache();
     return stepped;
   } catch (const sql::query_failure& failure) {
+    const auto watch =
+        cache_ ? std::dynamic_pointer_cast<query::schema_watch>(cache_->query().decoding.source) : nullptr;
     drop_cache();
-    return failure.why;
+    if (!watch || !watch->has_changed()) return failure.why;
+    plans_at_ = cluster_.now() + planning_pause;
+    return outdated(failure.why.message);
   }
 }
 
+void view_driver::save() try {
+  step_.reset();
+  if (!cache_) return;
+  cache_->drop_changes();
+  cache_->save();
+} catch (const sql::query_failure& failure) {
+  setup_.warn("the view's state cannot be saved: " + failure.why.message);
+  drop_cache();
+}
+
 std::string view_driver::types() const {
-  const std::scoped_lock lock{types_mutex_};
+  const std::scoped_lock lock{mutex_};
   return types_;
 }
 
+std::set<std::string> view_driver::read_columns() const {
+  const std::scoped_lock lock{mutex_};
+  return setup_.read_columns;
+}
+
+std::optional<bad_causes> view_driver::causes() const {
+  const std::scoped_lock lock{mutex_};
+  return causes_;
+}
+
+void view_driver::note_causes() {
+  bad_causes found;
+  for (const auto& [failure, weight] : cache_->failures())
+    if (auto& cause = failure.is_record ? found.row : found.result; cause.empty())
+      cause = joined(failure.subject, ": ", failure.reason);
+  const std::scoped_lock lock{mutex_};
+  causes_ = cache_->is_held() ? std::nullopt : std::optional{std::move(found)};
+}
+
 void view_driver::drop_cache() {
+  setup_.saved.remove();
   formerly_read_ = records_read();
   step_.reset();
   cache_.reset();
@@ -64,10 +102,14 @@ void view_driver::drop_cache() {
 
 result<bool> view_driver::work_on_step() {
   if (!cache_) {
+    if (!work_until([this] { return cluster_.now() >= plans_at_; })) return false;
     PESSOA_TRY(auto planned, setup_.plan());
+    auto columns = sql::compare_read_columns(*planned.plan, setup_.read_columns);
+    PESSOA_CHECK(query::report_column_losses(*planned.plan, columns, {}, {}, setup_.warn));
     PESSOA_CHECK(check_inputs(planned));
     {
-      const std::scoped_lock lock{types_mutex_};
+      const std::scoped_lock lock{mutex_};
+      setup_.read_columns = std::move(columns.to_record);
       types_ = sql::type_record{.samples = planned.plan->samples}.encode();
     }
     cache_ = std::make_unique<view_cache>(cluster_, setup_, std::move(planned));
@@ -85,6 +127,7 @@ result<bool> view_driver::work_on_step() {
   step_.reset();
   explain_at_.reset();
   PESSOA_CHECK(stepped);
+  note_causes();
   return true;
 }
 
@@ -112,10 +155,9 @@ std::string describe_failure(const view_cache& cache) {
 
 client::error describe_hold(const view_cache& cache) {
   PESSOA_ASSERT(cache.is_held());
-  return client::with_remedy(ec::invalid_record,
-                             "the results wait until this row is corrected or deleted: "
-                                 + describe_failure(cache),
-                             "or change the statement, or leave such rows out with --on-bad-record skip");
+  return client::with_remedy(
+      ec::invalid_record, joined(hold_subject, ": ", describe_failure(cache)),
+      "correct or delete the row, change the statement, or leave such rows out with --on-bad-record skip");
 }
 
 } // namespace pessoa::view

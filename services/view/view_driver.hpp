@@ -7,6 +7,12 @@
 
 namespace pessoa::view {
 
+struct bad_causes {
+  std::string row, result; // empty: there is none
+
+  friend bool operator==(const bad_causes&, const bad_causes&) = default;
+};
+
 class view_driver {
 public:
   // Blocks until the access has news. Empty: the driver never blocks, as in the simulator.
@@ -22,7 +28,9 @@ public:
   result<bool> advance();
   // The next step that ends will have begun after this call, and have at least this time.
   void renew(int64_t earliest_micros);
-  // After the cache has thrown.
+  // Before the worker ends.
+  void save();
+  // After the cache has thrown. Its saved state goes too.
   void drop_cache();
   // As advance(), for other work with cluster(). True: it has ended.
   template <class T>
@@ -30,10 +38,13 @@ public:
     return work_until([&work] { return work.poll(); });
   }
 
-  // Null before the first advance(), and after an error.
+  // Null before the first advance(), and after an error until it has a new plan.
   [[nodiscard]] view_cache* cache() { return cache_.get(); }
-  // Those of its latest plan, as a topology's record has them. Any thread may call it.
+  // Those of its latest plan, as a topology's record has them. Any thread may call both.
   [[nodiscard]] std::string types() const;
+  [[nodiscard]] std::set<std::string> read_columns() const;
+  // The first bad row and result of its latest step; none if that has not given results. Any thread may call it.
+  [[nodiscard]] std::optional<bad_causes> causes() const;
   // By all its caches.
   [[nodiscard]] uint64_t records_read() const {
     return formerly_read_ + (cache_ ? cache_->reader().records_read() : 0);
@@ -45,22 +56,26 @@ private:
   result<bool> work_on_step();
   bool work_until(const std::function<bool()>& is_done);
   void explain_wait();
+  void note_causes();
 
   view_setup setup_;
   waiter wait_;
   client::cluster_access cluster_;
   std::unique_ptr<view_cache> cache_;
   std::optional<routine<void>> step_;
+  instant plans_at_{};
   bool needs_whole_step_ = true;
   int64_t earliest_micros_ = 0;
   uint64_t formerly_read_ = 0;
-  mutable std::mutex types_mutex_;
+  mutable std::mutex mutex_; // for the next two, and for the read columns
   std::string types_;
+  std::optional<bad_causes> causes_;
   std::optional<instant> explain_at_; // while a step waits for a cut
 };
 
 // "topic orders, partition 0, offset 3: division by zero", for the first bad row.
 std::string describe_failure(const view_cache& cache);
+inline constexpr const char* hold_subject = "the results wait until this row is corrected or deleted";
 // Names the row that holds the results back, with the way on. Requires: is_held().
 client::error describe_hold(const view_cache& cache);
 

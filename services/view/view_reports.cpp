@@ -54,10 +54,10 @@ public:
     stall_ = progress.blockage();
     if (!stall_ && cluster_.now() - failing_since_ >= retry_time_max)
       stall_ = client::with_remedy(ec::timed_out, progress.status.error, "pessoa cluster health");
-    if (const auto& latest = worker_.totals.records.last_bad; latest != last_bad_) {
-      last_bad_ = latest;
-      auto& causes = reporter_.findings().latest_causes;
-      causes.row = causes.result = latest.substr(latest.find(": ") + 2);
+    const auto causes = has_task && !stall_ ? driver_->causes() : std::nullopt;
+    if (std::exchange(causes_, causes) != causes && causes) {
+      reporter_.forget_rows(hold_subject);
+      reporter_.findings().latest_causes = {causes->row, causes->result};
     }
     if (has_task && progress.status.state == "running" && !tidying_) tidying_.emplace(keep_records());
     if (!has_task) tidying_.reset();
@@ -88,10 +88,12 @@ private:
     if (!recorded.stages.empty() && !recorded.is_view())
       PESSOA_AWAIT_CHECK(adopt_query(worker_, view_, recorded));
     streams::topology_record wanted{.statement = view_.recorded_statement, .types = driver_->types()};
+    wanted.read_columns = driver_->read_columns();
     wanted.names[streams::view_name] = {streams::view_definition, 1, {}};
     wanted.stages.push_back({view_.inputs, {view_.output.name}});
     PESSOA_AWAIT_CHECK(worker_.writer.write(home.info.name, recorded.changes_to(wanted)));
     recorded_types_ = wanted.types;
+    recorded_columns_ = wanted.read_columns;
     co_return home;
   }
 
@@ -102,7 +104,7 @@ private:
         PESSOA_AWAIT(const auto dropped, drop_former_offsets());
         has_former_offsets = !dropped && !client::is_permanent(dropped.error());
       }
-      if (driver_->types() != recorded_types_) {
+      if (driver_->types() != recorded_types_ || driver_->read_columns() != recorded_columns_) {
         PESSOA_AWAIT([[maybe_unused]] const auto recorded, record_topology());
       }
       PESSOA_AWAIT_CHECK(cluster_.sleep(preparation_pause));
@@ -128,15 +130,16 @@ private:
   }
 
   stored_view view_;
-  std::shared_ptr<view_driver> driver_; // only for its types
+  std::shared_ptr<view_driver> driver_; // only for what any thread may ask
   std::string recorded_types_;
+  std::set<std::string> recorded_columns_;
   connect::context& worker_;
   client::cluster_access& cluster_;
   streams::reporter reporter_;
   bool is_failing_ = false;
   instant failing_since_ = cluster_.now();
   std::optional<client::error> stall_;
-  std::string last_bad_;
+  std::optional<bad_causes> causes_; // that are reported
   std::optional<routine<void>> tidying_;
 };
 

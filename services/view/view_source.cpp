@@ -2,9 +2,11 @@
 
 #include "client/worker/remedy.hpp"
 #include "schema/base/crc32c.hpp"
+#include "schema/row_headers.hpp"
 #include "services/connect/runtime/describing_source.hpp"
 #include "services/connect/runtime/obstructed_source.hpp"
 #include "services/connect/runtime/reading_source.hpp"
+#include "services/sql/operators/view_result.hpp"
 #include "services/streams/status/count_series.hpp"
 #include "services/streams/worker/topology_record.hpp"
 #include "services/view/bad_row_log.hpp"
@@ -26,6 +28,15 @@ client::error as_task_error(const client::error& why) {
   if (is_outdated(why)) return connect::unavailable(why.message);
   const bool is_own = why.code == ec::overloaded || why.code == ec::invalid_argument;
   return is_own ? connect::blocked(why.message, why.hint) : why;
+}
+
+client::record make_record(std::string_view key, std::optional<std::string_view> encoded) {
+  client::record out{.key = std::string{key}};
+  if (!encoded) return out;
+  const auto [value, json_nulls] = sql::view_result::decode(*encoded);
+  out.value = value;
+  if (!json_nulls.empty()) out.headers.push_back({captured_row::json_nulls_header, std::string{json_nulls}});
+  return out;
 }
 
 // open -> claim the output -> step -> read the output -> write the difference -> step, write the changes, step, ...
@@ -84,9 +95,7 @@ private:
     if (!is_publishing_) return {};
     auto& cache = *driver_->cache();
     batch.caught_up = cache.take_changes([&](std::string_view key, std::optional<std::string_view> value) {
-      batch.add({view_.output.name, {.key = std::string{key}, .value = value.transform([](auto text) {
-                                       return std::string{text};
-                                     })}});
+      batch.add({view_.output.name, make_record(key, value)});
       return batch.bytes < bytes;
     });
     is_publishing_ = !batch.caught_up;
@@ -100,8 +109,7 @@ private:
     const auto now = driver_->cluster().now();
     if (!has_changes && now < offsets_due_) return;
     std::string metadata;
-    if (bad_rows_.counts() != streams::problem_counts{})
-      streams::count_series{streams::view_name, bad_rows_.counts()}.append_to(metadata);
+    streams::count_series{streams::view_name, bad_rows_.counts()}.append_to(metadata);
     const bool has_new_counts = std::exchange(metadata_, metadata) != metadata;
     for (auto& each : cache.reader().positions()) {
       const auto [at, is_new] = committed_.try_emplace(each.at);
@@ -125,6 +133,7 @@ private:
                                   + " has lost results, so they are written again");
     const auto stepped = driver_->advance();
     if (!stepped) return as_task_error(stepped.error());
+    if (driver_->cache() == nullptr) return {};
     auto& cache = *driver_->cache();
     batch.gauges = {{lag_gauge, cache.reader().lag()},
                     {records_read_gauge, static_cast<int64_t>(driver_->records_read())}};
@@ -188,7 +197,9 @@ connect::definition define_view(const stored_view& view, const std::shared_ptr<v
   out.stand_by = [driver]() -> result<bool> {
     if (auto* cache = driver->cache()) cache->drop_changes();
     const auto stepped = driver->advance();
-    if (!stepped) return is_outdated(stepped.error()) ? result<bool>{false} : as_task_error(stepped.error());
+    if (!stepped && !is_outdated(stepped.error())) return as_task_error(stepped.error());
+    if (!stepped) driver->setup().say(stepped.error().message);
+    if (!stepped) return false;
     if (*stepped && driver->cache()->is_held()) return describe_hold(*driver->cache());
     return *stepped;
   };

@@ -43,6 +43,8 @@ std::shared_ptr<const connect::definition> define_totals(world& of, client_proce
   view::view_setup setup{.plan = [core = in.core()] { return plan_totals(core); }, .say = log, .warn = log};
   if (chance(of.random().knobs, 50)) setup.memory_bytes = 4 << 10;
   setup.open_disk = std::bind_front(view::make_spill_files, std::ref(disk.env()), worker_hosts::state_dir);
+  if (chance(of.random().knobs, 70) && disk.env().create_directories("/saved"))
+    setup.saved = {&disk.env(), "/saved/view", totals_statement, 1};
   const view::stored_view stored{"sql-totals",
                                  {"accounts", "commits"},
                                  {totals_topic,

@@ -96,7 +96,7 @@ class NestedStreams(TableWorld):
         self.await_written("shops", 3)
         self.end([worker])
         refused = self.run_command("sql", statement.format("id"))
-        self.assertEqual(refused.status, 2)
+        self.assertEqual(refused.status, 1)
         self.assertIn("does not fit the state", refused.err.decode())
 
     def test_other_forms_need_all_records_and_the_error_has_two_statements_for_that(self):

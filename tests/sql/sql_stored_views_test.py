@@ -114,7 +114,7 @@ class Replacements(ViewWorld):
         self.until(lambda: self.written("large"), "a result")
         self.insert(SUMS.replace("n FROM s ", "n AS amount FROM s "))
         self.assertEqual(large.process.wait(PATIENCE), 1, large.log())
-        self.assertIn("has no column 'n'", self.await_condition("sql-large", "failed")["lastError"]["message"])
+        self.assertIn("no longer has the column n", self.await_condition("sql-large", "failed")["lastError"]["message"])
         self.assertEqual([value for _, value in self.written("large")], [{"shops": 1}])
 
     def test_a_view_stays_one_under_a_plain_statement(self):

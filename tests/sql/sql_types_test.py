@@ -83,8 +83,8 @@ class Continuous(Types):
     def test_a_former_name_that_older_records_have_is_not_read_silently(self):
         self.table("t", [("a", {"amount": 1}), ("a", {"total": 1})])
         self.describe("t", total=INTEGER)
-        for source, error in ("t", "topic t has no column 'amount'"), ("changes(t)", "amount is no column of topic t"):
-            self.fails(1, error, "sql", f"INSERT INTO out SELECT sum(amount) AS n FROM {source}")
+        for source in "t", "changes(t)":
+            self.fails(1, "amount is no column of topic t", "sql", f"INSERT INTO out SELECT sum(amount) AS n FROM {source}")
 
     def test_keys_go_by_type_in_groups_and_joins_also_after_a_restart(self):
         def sales(*rows):

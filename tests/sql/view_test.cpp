@@ -71,21 +71,22 @@ public:
   // With `spills_at`, its state moves to disk beyond that memory.
   explicit running_view(std::shared_ptr<const plan> of, bool skips_failures = false,
                         std::optional<size_t> spills_at = {})
-      : plan_(std::move(of)), memory_(spills_at.value_or(1 << 20), "or raise it"),
-        view_(*plan_, memory_, quiet_hooks(spills_at ? &disk_ : nullptr), skips_failures, {}) {}
+      : plan_(std::move(of)), skips_failures_(skips_failures), spills_at_(spills_at) {
+    begin();
+  }
   explicit running_view(const std::string& select) : running_view(must_plan(select, std::nullopt)) {}
 
   void put(const std::string& topic, const std::string& key, std::optional<std::string_view> json) {
     for (size_t source = 0; source < plan_->sources.size(); ++source)
       if (plan_->sources[source].topic == topic)
-        view_.scan(source).add({topic, 0, offset_, 0, key, json, {}});
+        state_->operators.scan(source).add({topic, 0, offset_, 0, key, json, {}});
     ++offset_;
   }
 
   // Returns the number of records that it has published.
   size_t step(int64_t now = start_micros) {
     std::set<std::string> changed;
-    view_.step(now, [&](std::string_view key_text, std::optional<std::string_view> result) {
+    state_->operators.step(now, [&](std::string_view key_text, std::optional<std::string_view> result) {
       const std::string key{key_text};
       CHECK(changed.insert(key).second);
       CHECK((results.contains(key) ? std::optional{results[key]} : std::nullopt) != result);
@@ -94,13 +95,22 @@ public:
       else
         results.erase(key);
     });
-    if (changed.size() % 3 == 1) view_.tables().purge();
+    if (changed.size() % 3 == 1) state_->operators.tables().purge();
     return changed.size();
+  }
+
+  void restart_from_saved_state() {
+    std::vector<std::string> saved;
+    state_->operators.save([&saved](std::string_view bytes) { saved.emplace_back(bytes); });
+    begin();
+    size_t next = 0;
+    state_->operators.load([&] { return std::string_view{saved.at(next++)}; });
+    CHECK(next == saved.size());
   }
 
   [[nodiscard]] std::string failures() const {
     std::string out;
-    for (const auto& [failure, weight] : view_.failures())
+    for (const auto& [failure, weight] : state_->operators.failures())
       out += failure.subject + ": " + failure.reason + "\n";
     return out;
   }
@@ -108,10 +118,22 @@ public:
   keyed_texts results;
 
 private:
+  struct state {
+    state(const plan& of, bool skips_failures, std::optional<size_t> spills_at)
+        : memory(spills_at.value_or(1 << 20), "or raise it"),
+          operators(of, memory, quiet_hooks(spills_at ? &disk : nullptr), skips_failures, {}) {}
+
+    memory_budget memory;
+    disk_in_memory disk;
+    view operators;
+  };
+
+  void begin() { state_ = std::make_unique<state>(*plan_, skips_failures_, spills_at_); }
+
   std::shared_ptr<const plan> plan_;
-  memory_budget memory_;
-  disk_in_memory disk_;
-  view view_;
+  bool skips_failures_;
+  std::optional<size_t> spills_at_;
+  std::unique_ptr<state> state_;
   int64_t offset_ = 0;
 };
 
@@ -173,6 +195,7 @@ void check_histories(const std::string& select, bool skips_failures = false) {
                           seed > 2 ? std::optional{size_t{4096} * (seed - 2)} : std::nullopt};
     for (int64_t step = 0, now = start_micros; step < 40; ++step, now += history.below(3) * second_micros) {
       INFO(select << "; seed " << seed << ", step " << step);
+      if (seed % 2 == 0 && step % 5 == 1) followed.restart_from_saved_state();
       for (auto left = history.below(8); left > 0; --left)
         history.change(followed);
       published += followed.step(now);

@@ -134,8 +134,9 @@ void judge_passed_records(const examination& exam, const status_subject& query,
     added.is_about_past = true;
   };
   warn(status.counts->late_records, status.latest.late_ms, "late record", "which its results lack",
-       "run it with --on-bad-record dead-letter, which keeps further ones; or reset it, delete its output "
-       "topic, and run it with a longer --grace");
+       "they are in topic " + query.name
+           + ".dead; to count them, reset it, delete its output "
+             "topic, and run it with a longer --grace");
   warn(status.counts->unmatched_records, status.latest.unmatched_ms, "unmatched record",
        "for which a joined table had no row",
        "write each row before its records, or let them wait for it with a longer --grace; to join them "

@@ -2,6 +2,8 @@
 
 #include "services/sql/values/value_codec.hpp"
 
+#include <algorithm>
+
 namespace pessoa::sql {
 
 row_table::row_table(const plan& of, size_t source, memory_budget& memory, bad_record_handler on_bad_record,
@@ -21,7 +23,7 @@ void row_table::apply(const client::received& record) {
     throw query_failure{
         client::split_key_error(client::key_scope::of_table(source_.topic), record.key, held.places)};
   fill(held, record);
-  if (held.is != entry::state::live && !std::exchange(held.awaits_settling, true)) unsettled_.push_back(at);
+  if (held.indexed == index_.end() && !std::exchange(held.awaits_settling, true)) unsettled_.push_back(at);
   auto bytes = tree_node_bytes + sizeof(entries::value_type) + heap_bytes(at->first) + heap_bytes(held.bytes);
   if (held.indexed != index_.end())
     bytes += tree_node_bytes + sizeof(index::value_type) + heap_bytes(held.indexed->first);
@@ -36,7 +38,7 @@ void row_table::fill(entry& into, const client::received& record) {
   if (!record.value && record.key) reader_.note_deleted_row(*record.key);
   try {
     if (!record.value) return;
-    if (!reader_.read(record, scratch_)) return note_filtered_row();
+    if (!reader_.read(record, scratch_)) return index_filtered_row(into);
     const auto key = join_key(source_.keys, reader_.alone(scratch_));
     if (!key) return;
     into.indexed = index_.emplace(*key, &into);
@@ -50,25 +52,27 @@ void row_table::fill(entry& into, const client::received& record) {
   }
 }
 
-void row_table::note_filtered_row() {
-  constexpr size_t hash_node_bytes = 32;
+void row_table::index_filtered_row(entry& into) {
   try {
     const auto key = join_key(source_.keys, reader_.alone(scratch_));
-    if (key && filtered_keys_.insert(std::hash<std::string>{}(*key)).second) memory_.grow(hash_node_bytes);
+    if (!key) return;
+    into.indexed = index_.emplace(*key, &into);
+    into.is = entry::state::filtered;
   } catch (const data_error&) {
     return; // the conditions may be there to leave out such a key
   }
 }
 
 bool row_table::has_filtered_row(const std::string& join_key) const {
-  return filtered_keys_.contains(std::hash<std::string>{}(join_key));
+  const auto [first, last] = index_.equal_range(join_key);
+  return std::any_of(first, last, [](const auto& each) { return each.second->is == entry::state::filtered; });
 }
 
 void row_table::settle() {
   for (; !unsettled_.empty(); unsettled_.pop_front()) {
     auto& held = unsettled_.front()->second;
     held.awaits_settling = false;
-    if (held.is == entry::state::live) continue;
+    if (held.indexed != index_.end()) continue;
     if (held.is == entry::state::bad) on_bad_record_(source_.topic, held.origin, held.bytes);
     memory_.shrink(held.memory);
     entries_.erase(unsettled_.front());
@@ -85,6 +89,7 @@ void row_table::visit_matches(const std::string& join_key,
                               const std::function<void(const source_row&)>& visit) const {
   source_row found;
   for (auto [at, end] = index_.equal_range(join_key); at != end; ++at) {
+    if (at->second->is != entry::state::live) continue;
     decode(*at->second, found);
     visit(found);
   }

@@ -9,7 +9,6 @@
 #include "services/sql/execution/row_reader.hpp"
 
 #include <map>
-#include <unordered_set>
 
 namespace pessoa::sql {
 
@@ -30,7 +29,7 @@ public:
   void settle();
 
   void visit_matches(const std::string& join_key, const std::function<void(const source_row&)>& visit) const;
-  // Whether a row with that key has ever failed the source's own conditions.
+  // Whether a row with that key fails the source's own conditions.
   [[nodiscard]] bool has_filtered_row(const std::string& join_key) const;
 
   std::vector<std::string> take_warnings(bool at_end) { return reader_.take_warnings(at_end); }
@@ -40,7 +39,7 @@ private:
   struct entry;
   using index = std::multimap<std::string, const entry*>;
   struct entry {
-    enum class state : uint8_t { live, absent, bad };
+    enum class state : uint8_t { live, filtered, absent, bad };
     record_origin origin;
     client::key_places places = {};
     std::string bytes; // the encoded columns, or why the record is bad
@@ -52,7 +51,7 @@ private:
   using entries = std::map<std::string, entry>;
 
   void fill(entry& into, const client::received& record);
-  void note_filtered_row();
+  void index_filtered_row(entry& into);
   static void decode(const entry& from, source_row& out);
 
   const source_plan& source_;
@@ -64,7 +63,6 @@ private:
   std::deque<entries::iterator> unsettled_;
   source_row scratch_;
   std::string buffer_;
-  std::unordered_set<size_t> filtered_keys_; // their hashes
 };
 
 } // namespace pessoa::sql

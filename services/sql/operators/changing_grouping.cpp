@@ -74,11 +74,11 @@ public:
       : grouping_operator(node, of, state) {
     for (const auto& each : of.totals)
       total_columns_.push_back(each.column);
-    if (has_one_group()) open_group({}, {});
   }
 
   void step() override {
     row_operator::step();
+    if (has_one_group() && !groups_.find({})) open_group({}, {});
     changed_.for_each([this](std::string_view key, std::string_view, std::string_view) {
       if (open_.find(key)) return;
       auto group = live_group::decode(groups_.find(key).value());

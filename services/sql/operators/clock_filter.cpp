@@ -16,28 +16,32 @@ public:
 
   void step() override {
     row_operator::step();
-    std::string former;
+    const std::string former{last_bound()};
+    std::string bound;
     try {
-      former = std::exchange(bound_, sortable(plan_.bound));
+      bound = sortable(plan_.bound);
     } catch (const data_error& e) {
       throw fail_result("the comparison with now()", e);
     }
-    if (former == bound_) return;
-    const bool has_both = !former.empty() && !bound_.empty();
-    rows_.scan({}, has_both ? std::min(former, bound_) : "",
+    if (former == bound) return;
+    stored_bound_.put({}, {}, bound);
+    const bool has_both = !former.empty() && !bound.empty();
+    rows_.scan({}, has_both ? std::min(former, bound) : "",
                [&](std::string_view item, std::string_view value) {
                  const auto weight = take_integer(value);
                  const auto tested = item.substr(0, static_cast<size_t>(take_integer(value)));
-                 if (has_both && tested > std::max(former, bound_)) return false;
-                 if (holds(tested, former) == holds(tested, bound_)) return true;
+                 if (has_both && tested > std::max(former, bound)) return false;
+                 if (holds(tested, former) == holds(tested, bound)) return true;
                  state_.hooks.on_work();
                  state_.load(node_.columns, item.substr(tested.size()));
-                 out_->push(holds(tested, bound_) ? weight : -weight);
+                 out_->push(holds(tested, bound) ? weight : -weight);
                  return true;
                });
   }
 
 private:
+  std::string_view last_bound() { return stored_bound_.find({}).value_or(""); }
+
   // Empty for NULL.
   [[nodiscard]] std::string sortable(const expression& of) const {
     std::string out;
@@ -45,7 +49,7 @@ private:
     return out;
   }
 
-  [[nodiscard]] bool holds(std::string_view tested, const std::string& bound) const {
+  [[nodiscard]] bool holds(std::string_view tested, std::string_view bound) const {
     const auto order = tested.compare(bound);
     return !bound.empty() && (order < 0 ? plan_.holds_below : order > 0 ? plan_.holds_above : plan_.holds_at);
   }
@@ -54,7 +58,7 @@ private:
     std::string tested, tested_bytes;
     if (!state_.attempt(context_of(0), weight, [&] { tested = sortable(plan_.tested); }) || tested.empty())
       return;
-    const bool passes = holds(tested, bound_);
+    const bool passes = holds(tested, last_bound());
     append_integer(tested_bytes, std::ssize(tested));
     state_.save(node_.columns, tested);
     rows_.add_weight({}, tested, weight, tested_bytes);
@@ -63,8 +67,8 @@ private:
 
   const clock_filter_plan& plan_;
   memory_budget::account& memory_;
-  state_table rows_{state_.tables, memory_}; // the weights, by tested value and columns
-  std::string bound_;                        // of the last step
+  state_table rows_{state_.tables, memory_};         // the weights, by tested value and columns
+  state_table stored_bound_{state_.tables, memory_}; // of the last step
 };
 
 } // namespace

@@ -6,6 +6,7 @@
 #include <boost/unordered/unordered_flat_map.hpp>
 
 #include <algorithm>
+#include <ranges>
 
 namespace pessoa::sql {
 
@@ -79,6 +80,10 @@ void state_store::make_room() {
     if (largest == nullptr || largest->bytes_ <= bytes_max_ / spilled_share_min) return;
     largest->spill();
   }
+}
+
+std::vector<state_table*> state_store::tables() const {
+  return tables_ | std::views::values | std::ranges::to<std::vector>();
 }
 
 bool state_store::is_purge_due() const { return dead_bytes_ > std::max(kept_bytes_, 8 * bytes_max_); }
@@ -253,6 +258,25 @@ void state_table::for_each(const entry_visitor& visit) {
     visit(group, key, value);
     return true;
   });
+}
+
+// An empty string follows the last entry.
+void state_table::save(const state_writer& write) {
+  std::string entry;
+  for_each([&](std::string_view group, std::string_view item, std::string_view value) {
+    entry.clear();
+    append_bytes(entry, group);
+    append_bytes(entry, item);
+    write(entry.append(value));
+  });
+  write({});
+}
+
+void state_table::load(const state_reader& read) {
+  for (auto entry = read(); !entry.empty(); entry = read()) {
+    const auto group = take_view(entry), item = take_view(entry);
+    put(group, item, entry);
+  }
 }
 
 } // namespace pessoa::sql

@@ -11,6 +11,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace pessoa::sql {
 
@@ -29,6 +30,10 @@ public:
   virtual void rewrite(const visitor& keeps) = 0;
 };
 
+// The state travels as a sequence of byte strings. What the latter returns is valid until its next call.
+using state_writer = std::function<void(std::string_view)>;
+using state_reader = std::function<std::string_view()>;
+
 class state_table;
 
 // Decides which tables are in memory.
@@ -39,6 +44,8 @@ public:
   state_store(const state_store&) = delete;
   state_store& operator=(const state_store&) = delete;
 
+  // Those that exist now, in the order of their creation. Requires: none was cleared yet.
+  [[nodiscard]] std::vector<state_table*> tables() const;
   // Removes all that was erased or cleared from the disk. Requires: no table is being scanned.
   void purge();
   // Whether cleared tables have left much on disk.
@@ -83,6 +90,10 @@ public:
   // Groups come in any order. `visit` may change other tables.
   void for_each(const entry_visitor& visit);
   void clear();
+
+  void save(const state_writer& write);
+  // Requires: it is empty. Throws data_error too.
+  void load(const state_reader& read);
 
 private:
   friend class state_store;

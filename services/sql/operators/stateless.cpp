@@ -19,11 +19,13 @@ public:
   using row_operator::row_operator;
 
   void step() override {
-    if (!std::exchange(has_emitted_, true)) out_->push(1);
+    if (emitted_.find({})) return;
+    emitted_.put({}, {}, {});
+    out_->push(1);
   }
 
 private:
-  bool has_emitted_ = false;
+  state_table emitted_{state_.tables, state_.memory.open("the constants", "select fewer columns")};
 };
 
 // out(r) = in(r) if r satisfies the conditions, and else 0

@@ -3,6 +3,7 @@
 #include "schema/base/assert.hpp"
 #include "schema/base/joined.hpp"
 #include "services/sql/execution/result_row.hpp"
+#include "services/sql/operators/view_result.hpp"
 #include "services/sql/values/data_error.hpp"
 #include "services/sql/values/value_codec.hpp"
 
@@ -88,6 +89,11 @@ void view::encode(std::string& usual_key, std::string& full_key, std::string& va
 }
 
 void view::take(values result, int64_t weight) {
+  std::string json_nulls;
+  if (plan_.tree->has_json_nulls) {
+    if (!is_null(result.back())) json_nulls = to_text(result.back());
+    result.pop_back();
+  }
   const auto& usual = result[plan_.columns.size()];
   if (is_null(usual)) return count_failure({"a result", "its _key is NULL", false}, weight);
   const auto key_text = to_text(result.back());
@@ -98,6 +104,7 @@ void view::take(values result, int64_t weight) {
   } catch (const data_error& why) {
     return count_failure({"the result with the key " + describe(key_text), why.what(), false}, weight);
   }
+  if (!json_nulls.empty()) value = view_result{value, json_nulls}.encode();
   const auto item = full_key == usual_key ? std::string_view{} : std::string_view{full_key};
   auto stored = key_results::decode(results_.find(usual_key, item).value_or(""));
   const auto before = stored.weight;
@@ -150,6 +157,32 @@ void view::publish_key(std::string_view key, const std::optional<std::string>& v
   if (published_.find(key) == value) return;
   value ? published_.put(key, {}, *value) : published_.erase(key);
   publish(key, value);
+}
+
+void view::save(const state_writer& write) {
+  std::string bytes;
+  append_integer(bytes, now_micros_);
+  for (const auto& [failure, weight] : failures_) {
+    append_bytes(bytes, failure.subject);
+    append_bytes(bytes, failure.reason);
+    append_integer(bytes, failure.is_record ? 1 : 0);
+    append_integer(bytes, weight);
+  }
+  write(bytes);
+  for (auto* each : own_tables_)
+    each->save(write);
+}
+
+void view::load(const state_reader& read) {
+  auto bytes = read();
+  now_micros_ = take_integer(bytes);
+  while (!bytes.empty()) {
+    const row_failure failure{std::string{take_view(bytes)}, std::string{take_view(bytes)},
+                              take_integer(bytes) != 0};
+    count_failure(failure, take_integer(bytes));
+  }
+  for (auto* each : own_tables_)
+    each->load(read);
 }
 
 void view::for_each_result(const publisher& visit) {

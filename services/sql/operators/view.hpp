@@ -10,7 +10,7 @@ namespace pessoa::sql {
 
 class view {
 public:
-  // No value: the key has no result any more.
+  // No value: the key has no result any more. The value of an INSERT is an encoded view_result.
   using publisher = std::function<void(std::string_view key, std::optional<std::string_view> value)>;
 
   // Turns a result into a record. Its functions may be empty, and throw data_error.
@@ -34,6 +34,9 @@ public:
   [[nodiscard]] bool has_result(std::string_view key) { return published_.find(key).has_value(); }
   // The rows that have failed, with their weights.
   [[nodiscard]] const std::map<row_failure, int64_t>& failures() const { return failures_; }
+  // Both throw what their arguments throw. Requires: no record has come since the last step, or since the construction.
+  void save(const state_writer& write);
+  void load(const state_reader& read);
   // For further tables that are to share its memory and its disk.
   [[nodiscard]] state_store& tables() { return operators_.tables(); }
 
@@ -56,6 +59,7 @@ private:
   // By the usual key (result_keys.hpp), and by the full key if that is another.
   state_table results_{tables(), memory_}, changed_{tables(), memory_};
   state_table published_{tables(), memory_};
+  std::vector<state_table*> own_tables_ = tables().tables();
 };
 
 } // namespace pessoa::sql

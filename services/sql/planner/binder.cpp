@@ -77,7 +77,8 @@ private:
         query_.select.push_back(std::move(item));
         results_.emplace_back();
       }
-    resolve_results(query_, false, [this](const std::string& name) { return scope_.knows(name); });
+    resolve_results(query_, purpose_ == use::statement && binder_.is_stored_,
+                    [this](const std::string& name) { return scope_.knows(name); });
     for (size_t i = 0; i < results_.size(); ++i)
       if (auto& item = query_.select[i]; results_[i].is_star)
         item.value = results_[i].value;
@@ -279,7 +280,8 @@ private:
   std::optional<std::pair<syntax, syntax>> unnested_; // the call in the select list, and its column
 };
 
-bound_query binder::bind_statement(const query_syntax& query) {
+bound_query binder::bind_statement(const statement& query) {
+  is_stored_ = query.target.has_value();
   auto out = bind(query, nullptr, use::statement);
   for_each_operator(out.rows, [this](logical_plan& node) {
     for (size_t i = 0, count = node.columns.size(); i < count; ++i)

@@ -21,7 +21,7 @@ public:
       : options_(options), registry_(registry), out_(out) {}
 
   // Each result is a column of its own, which nothing else reads.
-  bound_query bind_statement(const query_syntax& query);
+  bound_query bind_statement(const statement& query);
 
 private:
   enum class use : uint8_t {
@@ -69,6 +69,7 @@ private:
   const plan_options& options_;
   column_registry& registry_;
   plan& out_;
+  bool is_stored_ = false; // its results go to a topic
   size_t queries_ = 0;
 };
 

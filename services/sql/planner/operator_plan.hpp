@@ -114,6 +114,7 @@ struct tree_plan {
   size_t column_count = 0;
   // One for each of plan::columns. A view's are followed by its usual key, and by its full key if that can differ.
   std::vector<size_t> results;
+  bool has_json_nulls = false; // a last one has that header of the row whose key the result keeps
   // Of a query that groups a stream: `root` gives the inputs of plan::grouping. This has the aggregate without its input, and
   // then the filters and maps that make a result of each group.
   std::vector<operator_plan> behind_groups = {};

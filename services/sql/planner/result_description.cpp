@@ -6,6 +6,7 @@
 #include "services/sql/values/cell_type.hpp"
 
 #include <algorithm>
+#include <ranges>
 
 namespace pessoa::sql {
 
@@ -44,8 +45,13 @@ bool is_call_of(const syntax& node, std::initializer_list<std::string_view> name
   return node.of == syntax::kind::call && std::ranges::count(names, node.name) > 0;
 }
 
+bool has_definition(const syntax& node) {
+  return node.of == syntax::kind::computed && !node.arguments.empty();
+}
+
 // The operands of which the node passes one on.
 void add_choices(const syntax& node, std::vector<const syntax*>& out) {
+  if (has_definition(node)) return add_choices(node.arguments.front(), out);
   if (is_call_of(node, {"min", "max", "nullif"})) return add_choices(node.arguments.front(), out);
   if (!is_call_of(node, {"coalesce", "greatest", "least"}) && !node.is_operation("using")
       && !node.is_operation("case") && !node.is_operation("case of"))
@@ -68,18 +74,19 @@ field member_named(const std::string& name, field::origin in = field::origin::me
 
 class result_describer {
 public:
-  result_describer(const statement& resolved, const plan& of) : statement_(resolved), plan_(of) {}
+  result_describer(const traced_results& traced, const plan& of) : traced_(traced), plan_(of) {}
 
   types::record_description run() {
-    for (size_t i = 0; i < plan_.columns.size(); ++i) {
-      const auto& node = statement_.select[i].value;
-      const auto& column = plan_.columns[i];
+    for (const auto& [column, result] : std::views::zip(plan_.columns, traced_.results))
       if (column.is_star)
-        add_star(column, node.source);
+        add_star(column, result);
       else
-        add({column.name, type_of(node, column.value), may_be_null(node)});
-    }
-    if (plan_.writes_table()) out_.key = plan_.grouping ? std::optional{key_of_groups()} : key_of_rows();
+        add({column.name, type_of(result.value, *result.compiled), may_be_null(result.value)});
+    if (traced_.key_source) out_.key = key_of_rows(*traced_.key_source);
+    if (traced_.key_parts)
+      out_.key = *traced_.key_parts
+                 | std::views::transform(std::bind_front(&result_describer::member_of, this))
+                 | std::ranges::to<std::vector>();
     return std::move(out_);
   }
 
@@ -93,16 +100,21 @@ private:
     *known = {column.name, common_data_type(known->type, column.type)};
   }
 
-  void add_star(const output_column& star, size_t index) {
-    const auto& source = plan_.sources[index];
-    out_.is_open = out_.is_open || !source.description || source.description->is_open;
-    if (!source.description) return;
-    for (const auto& each : source.description->columns) {
-      const auto slot = source.slot_of(member_named(each.name));
+  void add_star(const output_column& star, const traced_results::result& of) {
+    out_.is_open = out_.is_open || of.star == nullptr || of.star->is_open;
+    if (of.star == nullptr) return;
+    const auto* source =
+        of.value.reads_record() && !is_optional(of.value) ? &plan_.sources[of.value.source] : nullptr;
+    for (const auto& each : of.star->columns) {
+      const auto slot = source != nullptr ? source->slot_of(member_named(each.name)) : std::nullopt;
       add({plan_.name_in_star(star, each.name), each.type,
-           each.is_nullable || each.default_json || source.is_left_join
-               || (slot && may_lose_value(source.fields[*slot], each.type.kind))});
+           each.is_nullable || each.default_json || source == nullptr
+               || (slot && may_lose_value(source->fields[*slot], each.type.kind))});
     }
+  }
+
+  [[nodiscard]] bool is_optional(const syntax& node) const {
+    return traced_.optional_sources.contains(node.source);
   }
 
   // Null unless the node is a column or a header.
@@ -154,6 +166,7 @@ private:
   // Older records lack a column with a default, and not every rule applies that.
   [[nodiscard]] bool may_be_null(const syntax& node) const {
     using enum syntax::kind;
+    if (has_definition(node)) return may_be_null(node.arguments.front());
     if (node.of == boolean || node.of == number || node.of == string || node.of == window_bound
         || is_call_of(node, {"count"}))
       return false;
@@ -162,8 +175,8 @@ private:
     const auto* described = described_in(node);
     if (described == nullptr) return true;
     const auto& read = *field_in(node);
-    return described->is_nullable || described->default_json || read.path.size() > 1
-           || plan_.sources[node.source].is_left_join || may_lose_value(read, described->type.kind);
+    return described->is_nullable || described->default_json || read.path.size() > 1 || is_optional(node)
+           || may_lose_value(read, described->type.kind);
   }
 
   // -- the key ---
@@ -187,13 +200,12 @@ private:
   template <class Test>
   [[nodiscard]] std::string first_result(Test is_wanted) const {
     for (size_t i = 0; i < plan_.columns.size(); ++i)
-      if (!plan_.columns[i].is_star && is_wanted(statement_.select[i].value)) return plan_.columns[i].name;
+      if (!plan_.columns[i].is_star && is_wanted(traced_.results[i].value)) return plan_.columns[i].name;
     return {};
   }
 
   [[nodiscard]] std::string result_of_key(const syntax& key) const {
-    const auto text = to_text(key);
-    const auto is_key = [&text](const syntax& node) { return to_text(node) == text; };
+    const auto is_key = [&key](const syntax& node) { return are_same(node, key); };
     auto out = first_result(is_key);
     if (!out.empty()) return out;
     return first_result([&](const syntax& node) {
@@ -201,26 +213,13 @@ private:
     });
   }
 
-  [[nodiscard]] types::key_member window_member() const {
-    const auto result_of = [this](std::string_view bound) {
-      return first_result([bound](const syntax& node) {
-        return node.of == syntax::kind::window_bound && node.name == bound;
-      });
-    };
-    const auto& name = plan_.grouping->key_names.back();
-    const auto start = result_of("window_start"), end = result_of("window_end");
+  [[nodiscard]] types::key_member member_of(const traced_results::key_part& part) const {
+    const auto own = result_of_key(part.value);
+    if (!own.empty() || part.window == nullptr) return {part.name, own};
     // A day on which the clocks change has another length.
-    const bool has_one_size = !plan_.window()->has_local_days || plan_.zone.offset_range_micros() == 0;
-    if (!start.empty() || end.empty() || !has_one_size) return {name, start};
-    return {name, end, plan_.window()->size_ms};
-  }
-
-  [[nodiscard]] std::vector<types::key_member> key_of_groups() const {
-    std::vector<types::key_member> out;
-    for (const auto& each : statement_.group_by)
-      if (!is_window(each)) out.push_back({plan_.grouping->key_names[out.size()], result_of_key(each)});
-    if (plan_.window() != nullptr) out.push_back(window_member());
-    return out;
+    const bool has_one_size = !part.window->has_local_days || plan_.zone.offset_range_micros() == 0;
+    const auto end = has_one_size ? result_of_key(part.window_end) : "";
+    return {part.name, end, end.empty() ? 0 : part.window->size_ms};
   }
 
   // The result that passes this field of the source on, also as a part of a star. USING takes its first source's value.
@@ -233,52 +232,70 @@ private:
     });
     if (wanted.from != field::origin::member) return out;
     for (size_t i = 0; i < plan_.columns.size() && out.empty(); ++i)
-      if (plan_.columns[i].is_star && statement_.select[i].value.source == source)
+      if (const auto& value = traced_.results[i].value;
+          value.of == syntax::kind::star && value.source == source)
         out = plan_.name_in_star(plan_.columns[i], wanted.path.front().name);
     return out;
   }
 
-  // The result of a column that an inner join equates with this one of the first table.
-  [[nodiscard]] std::string result_of_equal(const types::described_column& column) const {
-    for (const auto& source : statement_.sources)
-      for (const auto& each : conjuncts_of(source.condition))
-        for (size_t side = 0; side < 2 && each.is_operation("=") && !source.is_left_join(); ++side) {
-          const auto &own = each.arguments[side], &other = each.arguments[1 - side];
-          const auto* described = described_in(other);
-          if (own.source != 0 || described_in(own) != &column || described == nullptr
-              || described->type.kind != column.type.kind || field_in(other)->path.size() > 1)
-            continue;
-          if (auto out = result_of_field(other.source, *field_in(other)); !out.empty()) return out;
-        }
+  // The result of a column that an inner join equates with this one of the source.
+  [[nodiscard]] std::string result_of_equal(size_t source, const types::described_column& column) const {
+    for (const auto& each : traced_.conditions)
+      for (size_t side = 0; side < 2 && each.is_operation("="); ++side) {
+        const auto &own = each.arguments[side], &other = each.arguments[1 - side];
+        const auto* described = described_in(other);
+        if (own.source != source || described_in(own) != &column || described == nullptr
+            || described->type.kind != column.type.kind || field_in(other)->path.size() > 1)
+          continue;
+        if (auto out = result_of_field(other.source, *field_in(other)); !out.empty()) return out;
+      }
     return {};
   }
 
-  // A result keeps the key of the first table's row.
-  [[nodiscard]] std::optional<std::vector<types::key_member>> key_of_rows() const {
-    const auto& table = plan_.sources.front().description;
+  [[nodiscard]] std::optional<std::vector<types::key_member>> key_of_rows(size_t source) const {
+    const auto& table = plan_.sources[source].description;
     if (!table || !table->key) return std::nullopt;
     std::vector<types::key_member> out;
     for (const auto& [name, column, later_ms] : *table->key) {
       const auto* described = column.empty() ? nullptr : table->find(column);
-      auto result = described != nullptr ? result_of_field(0, member_named(column)) : std::string{};
-      if (described != nullptr && result.empty()) result = result_of_equal(*described);
-      out.push_back(
-          result.empty()
-              ? types::key_member{name, result_of_field(0, member_named(name, field::origin::key_member))}
-              : types::key_member{name, result, later_ms});
+      auto result = described != nullptr ? result_of_field(source, member_named(column)) : std::string{};
+      if (described != nullptr && result.empty()) result = result_of_equal(source, *described);
+      out.push_back(result.empty()
+                        ? types::key_member{name, result_of_field(
+                                                      source, member_named(name, field::origin::key_member))}
+                        : types::key_member{name, result, later_ms});
     }
     return out;
   }
 
-  const statement& statement_;
+  const traced_results& traced_;
   const plan& plan_;
   types::record_description out_;
 };
 
 } // namespace
 
+types::record_description describe_results(const traced_results& traced, const plan& of) {
+  return result_describer{traced, of}.run();
+}
+
 types::record_description describe_results(const statement& resolved, const plan& of) {
-  return result_describer{resolved, of}.run();
+  traced_results traced;
+  for (const auto& [item, column] : std::views::zip(resolved.select, of.columns))
+    traced.results.push_back({item.value, &column.value,
+                              column.is_star ? of.sources[item.value.source].description.get() : nullptr});
+  for (size_t source = 0; source < resolved.sources.size(); ++source)
+    if (of.sources[source].is_left_join)
+      traced.optional_sources.insert(source);
+    else
+      traced.conditions.append_range(conjuncts_of(resolved.sources[source].condition));
+  if (of.writes_table() && !of.grouping) traced.key_source = 0;
+  if (of.writes_table() && of.grouping) {
+    auto& parts = traced.key_parts.emplace();
+    for (const auto& each : resolved.group_by) // only a tree has windows that write a table
+      parts.push_back({of.grouping->key_names[parts.size()], each});
+  }
+  return describe_results(traced, of);
 }
 
 } // namespace pessoa::sql

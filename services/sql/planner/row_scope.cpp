@@ -315,7 +315,10 @@ void row_scope::decide_members(plan& out) const {
       if (type != nullptr && holds_text(*type))
         use.uses_type = use.uses_type || use.is_converted; // its empty text would be NULL otherwise
       else if ((each.is_member() || each.holder) && !keeps_text.contains({source, slot}))
-        each.empty_is = use.is_converted ? empty_text::null : empty_text::by_other_values;
+        each.empty_is = use.is_converted ? empty_text::null
+                        : type != nullptr && type->kind == types::data_kind::other
+                            ? empty_text::text
+                            : empty_text::by_other_values;
       use.is_never_empty = each.empty_is == empty_text::null;
       each.use = use;
       if (const auto found = arrow_uses_.find({source, slot}); found != arrow_uses_.end())

@@ -1,5 +1,6 @@
 #include "services/sql/planner/tree_planner.hpp"
 
+#include "schema/row_headers.hpp"
 #include "services/sql/planner/binder.hpp"
 #include "services/sql/planner/pruning.hpp"
 #include "services/sql/planner/pushdown.hpp"
@@ -33,6 +34,22 @@ std::vector<syntax> add_keys(const statement& of, bound_query& query, column_reg
   return out;
 }
 
+// None unless the source can have that header.
+std::optional<syntax> add_json_nulls(logical_plan& rows, size_t source, column_registry& registry,
+                                     const plan& of) {
+  const auto& description = of.sources[source].description;
+  const auto is_json = [](const auto& column) { return column.type.kind == types::data_kind::json; };
+  if (!description || std::ranges::none_of(description->columns, is_json)) return std::nullopt;
+  syntax header{.of = syntax::kind::header,
+                .name = captured_row::json_nulls_header,
+                .source = source,
+                .is_guess = true};
+  registry.number(header);
+  return wrap(rows, logical_plan::kind::map)
+      .columns.emplace_back(registry.define(header, header.name))
+      .column;
+}
+
 // Whether its results follow from single records of one source.
 bool only_lists(const logical_plan& tree, const plan& of) {
   bool is_grouped = false;
@@ -64,6 +81,11 @@ void plan_tree(const statement& of, const plan_options& options, plan& out) {
   std::optional<syntax> usual_key;
   auto results =
       out.is_view() ? add_keys(of, query, registry, out, options, usual_key) : std::vector<syntax>{};
+  if (of.target && usual_key && usual_key->reads_record())
+    if (auto header = add_json_nulls(query.rows, usual_key->source, registry, out)) {
+      results.push_back(std::move(*header));
+      tree->has_json_nulls = true;
+    }
   if (shape && !shape->definition.empty() && shape->window_times.empty())
     usual_key = derive_key(query.rows, registry, out, false).usual;
   for (size_t i = 0; i < query.results.size(); ++i) {

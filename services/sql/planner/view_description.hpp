@@ -1,4 +1,4 @@
-// Describes the records that a view writes: their columns, and which of those have the values of the record's key.
+// Traces the results of a plan tree to its sources, so that they can be described.
 #pragma once
 
 #include "services/sql/planner/logical_plan.hpp"
@@ -8,6 +8,7 @@
 namespace pessoa::sql {
 
 // `compiled` has an expression for each result. `key` is the usual one of result_keys.hpp; none if the statement chooses it.
+// Requires: `of` has the compiled tree.
 types::record_description describe_view(const logical_plan& tree, const result_items& results,
                                         const expressions& compiled, const std::optional<syntax>& key,
                                         const plan& of);

@@ -220,6 +220,11 @@ std::vector<client::record> application_reports::cause_records(const missing_cau
   return out;
 }
 
+std::vector<client::record> application_reports::cause_deletions() {
+  return {{.key = std::string{row_cause_key}, .partition = 0},
+          {.key = std::string{result_cause_key}, .partition = 0}};
+}
+
 std::vector<client::record> application_reports::time_records(const latest_records& of) {
   std::vector<client::record> out;
   if (of.late_ms) out.push_back(report_record(late_key, {{"time", *of.late_ms}}));

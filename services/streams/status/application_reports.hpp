@@ -69,6 +69,7 @@ public:
   [[nodiscard]] static client::record retired_record(const retired_counts& of);
   // One for each that is not empty.
   [[nodiscard]] static std::vector<client::record> cause_records(const missing_causes& of);
+  [[nodiscard]] static std::vector<client::record> cause_deletions();
   [[nodiscard]] static std::vector<client::record> time_records(const latest_records& of);
 
   bool is_empty = true; // it has no record that is understood

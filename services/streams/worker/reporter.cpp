@@ -87,6 +87,12 @@ void reporter::change_state(condition state, const std::optional<error>& cause) 
   ++version_;
 }
 
+void reporter::forget_rows(std::string subject) {
+  forgotten_subject_ = std::move(subject);
+  findings_.latest_causes = {};
+  ++version_;
+}
+
 void reporter::note_end(const std::optional<error>& failure) {
   if (own_.has_ended() && (has_failure_ || !failure)) return;
   observe();
@@ -171,7 +177,9 @@ routine<void> reporter::report() {
     const auto version = version_;
     const auto member = member_;
     std::vector<client::record> records;
-    if (unwritten_error_) records.push_back(stored.error_record(*unwritten_error_));
+    if (unwritten_error_)
+      records.push_back(stored.error_record(stored.last_error.emplace(*unwritten_error_)));
+    if (forgotten_subject_) collect_forgetting(stored, records);
     if (version != written_version_) {
       auto own = own_;
       for (const auto& each : group.members)
@@ -187,9 +195,22 @@ routine<void> reporter::report() {
     PESSOA_AWAIT_CHECK(writer.write(reports_topic(application_), std::move(records)));
     written_member_ = member;
     written_version_ = version;
-    if (version == version_) unwritten_error_.reset();
+    if (version == version_) {
+      unwritten_error_.reset();
+      forgotten_subject_.reset();
+    }
     unconfirmed_counts_.clear();
   }
+}
+
+void reporter::collect_forgetting(application_reports& stored, std::vector<client::record>& records) const {
+  records.append_range(application_reports::cause_deletions());
+  auto& last = stored.last_error;
+  if (own_.error || !last || !last->message.contains(*forgotten_subject_)
+      || last->message == forgotten_subject_)
+    return;
+  last->message = *forgotten_subject_;
+  records.push_back(stored.error_record(*last));
 }
 
 std::vector<client::record> reporter::collect_counts(const application_reports& stored) {

@@ -202,6 +202,7 @@ int run_statement(program::console& term, const sql_options& o, program::command
   const query_planner plan = [&](const continuous_options& recalled) {
     if (target && !recalled.earlier.is_view()) setup.earlier = recall_types(*cluster, *target, recalled);
     if (setup.is_continuous && !keeps_samples) setup.samples = recall_samples(recalled);
+    setup.has_changed = recalled.has_changed();
     auto planned = query::plan_query(*cluster, *parsed, setup);
     keeps_samples = keeps_samples || (planned && planned->plan->is_view());
     if (planned && keeps_samples) setup.samples = planned->plan->samples;
@@ -215,14 +216,19 @@ int run_statement(program::console& term, const sql_options& o, program::command
     }
     return signals->wait_for(registry_retry_interval);
   };
+  bool has_valid_text = false;
+  setup.on_valid_text = [&has_valid_text] { has_valid_text = true; };
   const auto query = plan(continuous);
   if (signals && signals->raised()) return setup.is_continuous ? program::exit_ok : 128 + signals->signal();
   signals.reset();
   setup.on_registry_outage = {};
-  // A new statement that is refused for its text says nothing about the stored query.
-  if (!query && query.error().code == ec::invalid_argument && continuous.has_changed())
-    return program::fail(term, query.error());
-  if (!query) return program::fail(term, report_failed_start(*cluster, target, continuous, query.error()));
+  // A new statement that is refused says nothing about the stored query.
+  if (!query) {
+    const bool is_new_refusal = query.error().code == ec::invalid_argument && continuous.has_changed();
+    const auto why =
+        is_new_refusal ? query.error() : report_failed_start(*cluster, target, continuous, query.error());
+    return has_valid_text ? program::fail_at_runtime(term, why) : program::fail(term, why);
+  }
   const auto schemas = schemas::open_encoding(*decoding, o.schemas, term, target.value_or(""));
   if (!schemas)
     return program::fail(term, report_failed_start(*cluster, target, continuous, schemas.error()));

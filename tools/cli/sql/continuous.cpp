@@ -85,7 +85,7 @@ public:
   client::result<void> run(const std::optional<std::string>& target) {
     if (const auto checked = target ? check_columns(*target) : client::result<void>{}; !checked)
       return report_failed_start(cluster_, target, options_, checked.error());
-    if (const auto loaded = load_tables(target.has_value()); !loaded && !needs_new_plan())
+    if (const auto loaded = load_tables(); !loaded && !needs_new_plan())
       return report_failed_start(cluster_, target, options_, loaded.error());
     if (signals_.raised() || needs_new_plan()) return {};
     if (!target) schemas_.preview_signals = &signals_;
@@ -94,10 +94,11 @@ public:
     topology_ = std::make_unique<query::sql_topology>(plan_, application, output,
                                                       options_.grace.value_or(0ms), tables_.get(), schemas_);
     topology_->record_statement(options_.statement);
+    topology_->on_first_record([this] { note_first_record(); });
     if (target) topology_->tag_descriptions(query_.topics, *target, read_columns_);
     auto ended = target ? insert(*target) : follow();
     report(true);
-    if (ended) return {};
+    if (ended || has_first_record_) return {};
     return streams::with_remedy_for(remedy_wording::sql, ended.error(), application);
   }
 
@@ -122,14 +123,14 @@ private:
     return {};
   }
 
-  client::result<void> load_tables(bool inserts) {
+  client::result<void> load_tables() {
     if (!joins_stream_with_tables(plan_)) return {};
     const bool has_inner_join =
         !std::ranges::all_of(std::span{plan_.sources}.subspan(1), &sql::source_plan::is_left_join);
     query::followed_tables::options wanted{
         memory_bytes_, flags_.settings.on_bad_record != streams::bad_record_policy::stop,
         has_inner_join && !options_.drops_unmatched, row_wait_of(plan_, options_)};
-    if (inserts) wanted.on_first_record = [this] { note_first_record(); };
+    wanted.on_first_record = [this] { note_first_record(); };
     PESSOA_TRY(tables_, query::followed_tables::start(cluster_, query_, wanted));
     const auto began = steady_clock::now();
     for (bool has_said = false; !tables_->is_loaded() && signals_.wait_for(5ms);) {
@@ -187,7 +188,6 @@ private:
     } else if (!plan_.grouping) {
       warn_of_compacted_target(cluster_, target, term_);
     }
-    topology_->on_first_record([this] { note_first_record(); });
     flags_.settings.on_metrics = [this](const streams::metrics& now) {
       if (!check_tables()) stop_.request_stop();
       watch(now.records_read, now.tasks > 0 && now.running_tasks == now.tasks && now.lag == 0);
@@ -228,6 +228,7 @@ private:
       } catch (const sql::query_failure& failure) {
         return failure.why;
       }
+      if (has_first_record_) return {ec::shutting_down, "it needs a new plan"};
       watch(now.records_read, true);
       if (!term_.output_error().empty()) return {ec::storage_failed, term_.output_error()};
       PESSOA_CHECK(check_partitions(options.from));
@@ -328,7 +329,8 @@ client::result<void> run_with_current_plans(const client::cluster& cluster, quer
       const auto watch = watch_schemas(cluster, query, schemas, target.has_value());
       continuous_run run{cluster, query, schemas, options, watch.get(), signals, term};
       auto ended = run.run(target);
-      if (!target || signals.raised() || (!ended && !has_changed_description(cluster, query))) {
+      if ((!target && !run.has_first_record()) || signals.raised()
+          || (!ended && !has_changed_description(cluster, query))) {
         // The thread of the tables may be waiting for a node.
         client::cluster{cluster}.close();
         return ended;
@@ -341,7 +343,9 @@ client::result<void> run_with_current_plans(const client::cluster& cluster, quer
     // The servers of another registry may disagree for a while.
     if (!has_first_record && !signals.wait_for(began + planning_interval_min - steady_clock::now()))
       return {};
-    auto planned = plan_after_change(cluster, *target, options, plan_again, signals, term);
+    if (!target) term.say("the preview begins again");
+    auto planned = target ? plan_after_change(cluster, *target, options, plan_again, signals, term)
+                          : plan_again(options);
     if (signals.raised()) return {};
     if (!planned) return report_failed_start(cluster, target, options, planned.error());
     for (const auto& each : planned->plan->warnings)

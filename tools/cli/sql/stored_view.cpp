@@ -24,6 +24,7 @@
 #include "tools/cli/sql/view_preview.hpp"
 
 #include <algorithm>
+#include <filesystem>
 #include <mutex>
 
 namespace pessoa::cli {
@@ -32,7 +33,7 @@ namespace {
 
 constexpr size_t writer_memory_bytes = 64 << 20;
 constexpr size_t batch_overhead_bytes = 128;
-constexpr const char* spill_folder = "view";
+constexpr const char *spill_folder = "view", *saved_file = "view.saved";
 
 std::vector<std::string> list_topics(const query::planned_query& query) {
   std::vector<std::string> out;
@@ -94,6 +95,18 @@ sql::view::result_encoder make_encoder(const schemas::record_schemas& schemas, c
           .limit_name = "max.message.bytes of topic " + target + " as it was at the worker's start"};
 }
 
+// What decides the bytes of a view's state, apart from its topics.
+std::string describe_program(const continuous_options& options, const schemas::record_schemas& schemas,
+                             size_t bytes_max) {
+  std::error_code unknown;
+  const auto built = std::filesystem::last_write_time("/proc/self/exe", unknown).time_since_epoch().count();
+  auto out = joined(PESSOA_VERSION, ' ', built, ' ', bytes_max, ' ',
+                    static_cast<int>(options.worker.settings.on_bad_record));
+  for (const auto& each : {schemas.encoders.keys, schemas.encoders.values})
+    out += joined(' ', each ? each->id() : 0);
+  return joined(out, ' ', options.statement);
+}
+
 client::result<streams::state_directory> open_state_directory(persistence::storage_env& disk,
                                                               const streams::settings& settings,
                                                               const std::string& name,
@@ -104,7 +117,7 @@ client::result<streams::state_directory> open_state_directory(persistence::stora
   PESSOA_TRY(auto directory, streams::state_directory::open(disk, root, name));
   // The tables of a stream application of that name. They go at the second call.
   for (int call = 0; call < 2; ++call)
-    PESSOA_CHECK(directory.remove_unused({spill_folder}));
+    PESSOA_CHECK(directory.remove_unused({spill_folder, saved_file}));
   return directory;
 }
 
@@ -160,8 +173,8 @@ client::result<void> work(const client::cluster& cluster, const connect::worker_
   }
   has_joined = running.has_joined();
   if (const auto counts = running.current_metrics().records; *ended)
-    options.log(program::format_count(counts.written) + " results written, "
-                + program::format_count(counts.bad) + " rows left out");
+    options.log("results written: " + program::format_count(counts.written)
+                + ", rows left out: " + program::format_count(counts.bad));
   return *ended;
 }
 
@@ -220,6 +233,8 @@ int run_stored_view(const client::cluster& cluster, const query::planned_query& 
                                [log](const std::string& text) { log("warning: " + text); });
   setup.open_disk =
       std::bind_front(view::make_spill_files, std::ref(*disk), joined(directory->path(), '/', spill_folder));
+  setup.saved = {disk.get(), joined(directory->path(), '/', saved_file),
+                 describe_program(options, schemas, *bytes_max)};
   setup.encode = make_encoder(schemas, target, *bytes_max);
   const view::stored_view stored{name,
                                  list_topics(query),
@@ -228,15 +243,16 @@ int run_stored_view(const client::cluster& cluster, const query::planned_query& 
                                  query::record_of_statement(options.statement, {}),
                                  policy_of(settings),
                                  !schemas.encoders.values};
+  const auto driver = make_view_driver(cluster, std::move(setup));
   bool has_joined = false;
   const auto ended = work(cluster,
-                          {.of = std::make_shared<connect::definition>(
-                               define_view(stored, make_view_driver(cluster, std::move(setup)))),
+                          {.of = std::make_shared<connect::definition>(define_view(stored, driver)),
                            .client = config_for_view(cluster),
                            .log = log,
                            .memory_bytes = writer_memory_bytes,
                            .commit_interval = options.step_interval},
                           page.get(), has_joined);
+  if (ended) driver->save();
   if (!ended && !has_joined) report_failed_start(cluster, target, options, ended.error());
   return ended ? program::exit_ok : program::fail_at_runtime(term, ended.error());
 }

@@ -25,6 +25,7 @@ view::view_setup make_view_setup(const client::cluster& cluster, const query::pl
   return {.plan = plan,
           .memory_bytes = settings.memory_bytes,
           .skips_bad_rows = settings.on_bad_record != streams::bad_record_policy::stop,
+          .read_columns = options.earlier.read_columns,
           .say = say,
           .warn = warn};
 }

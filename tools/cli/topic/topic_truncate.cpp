@@ -5,6 +5,8 @@
 #include "schema/base/joined.hpp"
 #include "schema/base/shell_word.hpp"
 #include "services/program/state_topics.hpp"
+#include "services/streams/status/count_series.hpp"
+#include "services/streams/worker/topology_record.hpp"
 #include "tools/cli/command/confirmation.hpp"
 
 #include <algorithm>
@@ -47,9 +49,12 @@ client::result<void> check_unread_table(const client::admin& admin, const client
     const auto described = admin.describe_group(group.id);
     if (!described && described.error().code == ec::not_found) continue;
     PESSOA_CHECK(described);
-    if (std::ranges::none_of(described->offsets,
-                             [&](const auto& each) { return each.at.topic == topic.name; }))
-      continue;
+    const auto keeps_copy = [&topic](const auto& each) {
+      const auto series = streams::count_series::from_metadata(each.metadata);
+      return each.at.topic == topic.name
+             && (!series || series->id != streams::view_name); // a view begins anew
+    };
+    if (std::ranges::none_of(described->offsets, keeps_copy)) continue;
     client::error why{ec::invalid_argument,
                       joined("group ", pessoa::quoted(group.id), " reads the compacted topic ",
                              pessoa::quoted(topic.name), ", and would not learn that its keys are deleted")};

@@ -45,7 +45,7 @@ found_copy find_in_query(const client::cluster& cluster, const std::string& name
       joined("query ", pessoa::quoted(name),
              " may have old values in its workers' local state, and in its own topics"),
       joined("let it catch up, compact the topics that ", cited(command_for("streams describe", name)),
-             " names, and restart its workers with an empty --state-dir")}};
+             " names and ", name, "._reports.changelog, and restart its workers with an empty --state-dir")}};
 }
 
 found_copy find_in_sink(const client::cluster& cluster, const std::string& name, const std::string& topic) {
