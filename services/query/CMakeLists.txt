@@ -9,6 +9,7 @@ pessoa_library(pessoa_query PRECOMPILED pessoa_cli_headers
     topic_reader.cpp
     look_ahead.cpp
     name_check.cpp
+    batch_parser.cpp
   LINK pessoa_reports pessoa_schemas pessoa_sql)
 
 # Continuous queries. A library of its own, so that the console does not link them.

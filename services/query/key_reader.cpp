@@ -26,7 +26,7 @@ bool key_reader::has_last_version() const {
   return !is_beyond_end(records.front());
 }
 
-client::result<void> key_reader::read(const record_visitor& visit) {
+client::result<void> key_reader::read_batches(const batch_visitor& visit) {
   for (const auto& each : page_.records) {
     is_done_ = is_beyond_end(each);
     if (is_done_) return {};
@@ -34,7 +34,7 @@ client::result<void> key_reader::read(const record_visitor& visit) {
                             key_,        each.value,     {}};
     for (const auto& header : each.headers)
       record.headers.push_back({header.key, header.value});
-    visit(record);
+    visit({&record, 1});
   }
   is_done_ = !page_.has_more;
   if (is_done_) return {};

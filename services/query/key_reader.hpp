@@ -14,7 +14,7 @@ public:
 
   [[nodiscard]] bool is_done() const override { return is_done_; }
   // Passes on one page. Error also: offset_out_of_range, if unread records were deleted.
-  client::result<void> read(const record_visitor& visit) override;
+  client::result<void> read_batches(const batch_visitor& visit) override;
   [[nodiscard]] client::scan_progress progress() const override { return {}; }
   [[nodiscard]] bool has_all_keys() const override { return false; }
   // Whether its first answer shows what the key was at the ends. Requires: no read() yet.

@@ -5,6 +5,7 @@
 #include "schema/base/text.hpp"
 #include "schema/error_reasons.hpp"
 #include "schema/remedies.hpp"
+#include "services/query/batch_parser.hpp"
 #include "services/query/cluster_supply.hpp"
 #include "services/query/look_ahead.hpp"
 #include "services/query/name_check.hpp"
@@ -119,18 +120,22 @@ private:
     source_ = source;
     PESSOA_TRY(const auto reader, supply_.open(source));
     auto& scan = query_.scan(source);
-    auto add = [this, &scan](const client::received& record) {
+    const parsed_visitor add = [this, &scan](const client::received& record, auto members) {
       if (!scan.wants_records()) return;
       ++summary_.records;
       decoding_.await(record, [this] {
         check();
         return true;
       });
+      scan.reader().take_members(members);
       scan.add(record);
       step();
     };
+    const auto add_batch = [&](std::span<const client::received> records) {
+      parse_batch(records, scan.reader().paths_for_others(), hooks_.threads, add);
+    };
     while (!reader->is_done() && scan.wants_records()) {
-      PESSOA_CHECK(reader->read(add));
+      PESSOA_CHECK(reader->read_batches(add_batch));
       if (reader->has_all_keys()) progress_[source] = reader->progress();
       std::ranges::for_each(scan.reader().take_warnings(false), hooks_.warn);
       PESSOA_CHECK(hooks_.check(share_read()));

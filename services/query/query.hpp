@@ -42,6 +42,7 @@ struct query_hooks {
   // Called at least every few milliseconds of work or waiting, with the share of the input that is read. Its error ends
   // the query.
   std::function<client::result<void>(double share)> check;
+  size_t threads = 1; // that may parse records, with the caller's. The others call no hook.
 };
 
 struct query_summary {

@@ -3,13 +3,16 @@
 
 #include "client/scan.hpp"
 
+#include <algorithm>
 #include <functional>
 #include <memory>
+#include <span>
 #include <vector>
 
 namespace pessoa::query {
 
 using record_visitor = std::function<void(const client::received&)>;
+using batch_visitor = std::function<void(std::span<const client::received>)>;
 
 // Passes on the committed records of one source, those of each partition in their order.
 class source_reader {
@@ -18,7 +21,10 @@ public:
 
   [[nodiscard]] virtual bool is_done() const = 0;
   // Passes on the records that come within a short time, which may be none. `visit` may throw, and may use other readers.
-  virtual client::result<void> read(const record_visitor& visit) = 0;
+  virtual client::result<void> read_batches(const batch_visitor& visit) = 0;
+  client::result<void> read(const record_visitor& visit) {
+    return read_batches([&visit](auto records) { std::ranges::for_each(records, std::cref(visit)); });
+  }
   [[nodiscard]] virtual client::scan_progress progress() const = 0;
   // False: it leaves out the records whose key is not the source's `only_key`.
   [[nodiscard]] virtual bool has_all_keys() const { return true; }

@@ -20,6 +20,7 @@ client::scan_options scan_options_for(size_t fetch_bytes) {
   return {.deleted = client::on_deleted::fail,
           .compaction = client::on_compaction::read_past,
           .settings = {{"isolation.level", "read_committed"},
+                       {"max.poll.records", "8192"}, // enough for several threads
                        {"fetch.max.bytes", std::to_string(fetch_bytes)},
                        {"max.partition.fetch.bytes", std::to_string(fetch_bytes / 8)}}};
 }
@@ -93,7 +94,7 @@ client::result<void> topic_reader::limit_to(const client::partition_ranges& limi
   return scan_.add(ranges);
 }
 
-client::result<void> topic_reader::read(const record_visitor& visit) {
+client::result<void> topic_reader::read_batches(const batch_visitor& visit) {
   if (is_at_cut_
       && std::ranges::all_of(ranges(), [this](const auto& each) { return scan_.is_done(each.first); }))
     PESSOA_CHECK(finish_current_partitions());
@@ -109,7 +110,7 @@ client::result<void> topic_reader::read(const record_visitor& visit) {
     return client::with_remedy(ec::offset_out_of_range, records.error().message,
                                "records were deleted before the query had read them: start it again");
   if (!records) return records.error();
-  std::ranges::for_each(*records, std::cref(visit));
+  visit({records->begin(), records->end()});
   if (records->empty() && !is_done()) return explain_wait();
   quiet_since_.reset();
   has_explained_ = has_explained_ && !is_done();

@@ -34,7 +34,7 @@ public:
   // Whether no transaction is open below the ends; if one is, it waits a short time. Requires: no read() yet.
   client::result<bool> are_ends_stable();
   // Passes on the records that come within a short time. An open transaction below an end holds it up.
-  client::result<void> read(const record_visitor& visit) override;
+  client::result<void> read_batches(const batch_visitor& visit) override;
   [[nodiscard]] client::scan_progress progress() const override { return scan_.progress(); }
   [[nodiscard]] const client::partition_ranges& ranges() const { return scan_.ranges(); }
 

@@ -103,5 +103,6 @@ pessoa_library(pessoa_sql
     evaluator/mixed_types.cpp
     execution/part_values.cpp
     planner/row_scope_parts.cpp
+    evaluator/quick_json.cpp
   LINK pessoa_types_columns pessoa_types_forms pessoa_types_zones pessoa_client
-  PRIVATE_LINK pessoa_types_md5 pessoa_pg_query pessoa_re2 Boost::headers fmt::fmt)
+  PRIVATE_LINK pessoa_types_md5 pessoa_pg_query pessoa_re2 Boost::headers fmt::fmt PkgConfig::simdjson)

@@ -1,6 +1,7 @@
 #include "services/sql/evaluator/json_paths.hpp"
 
 #include "schema/base/json_string.hpp"
+#include "services/sql/evaluator/quick_json.hpp"
 #include "services/sql/evaluator/similar_names.hpp"
 
 #include <rapidjson/error/en.h>
@@ -100,13 +101,11 @@ private:
     return true;
   }
 
-  // A whole text keeps its spaces, if it has one line.
   bool close() {
     const auto& closed = open_[--depth_];
     if (!closed.at || !visitor_.wants(closed.at)) return true;
-    const auto json = text_.substr(closed.begin, stream_.Tell() - closed.begin);
-    const bool stays = depth_ == 0 && json.find('\n') == json.npos && json.find('\r') == json.npos;
-    visitor_.take(closed.at, json_tree{stays ? std::string{json} : without_white_space(json)});
+    visitor_.take(closed.at,
+                  make_tree(text_.substr(closed.begin, stream_.Tell() - closed.begin), depth_ == 0));
     return true;
   }
 
@@ -136,24 +135,18 @@ bool update_completeness(json_paths::node& of) {
 struct slot_filler {
   using place = json_paths::node*;
 
-  static place enter(json_paths::node& child) {
-    child.is_met = true;
-    return &child;
+  static place enter(place child) {
+    if (child != nullptr) child->is_met = true;
+    return child;
   }
   place member(place parent, std::string_view name) {
     if (!parent->is_complete)
       for (auto& each : parent->children)
         has_similar_name =
             has_similar_name || (!each.is_complete && each.step.name != name && is_similar_to(each, name));
-    for (auto& each : parent->children)
-      if (each.step.name == name && !each.step.index) return enter(each);
-    return nullptr;
+    return enter(parent->find_member(name));
   }
-  static place element(place parent, int32_t index) {
-    for (auto& each : parent->children)
-      if (each.step.index == index) return enter(each);
-    return index != path_step::any_index ? element(parent, path_step::any_index) : nullptr;
-  }
+  static place element(place parent, int32_t index) { return enter(parent->find_element(index)); }
   static bool wants(place at) { return at->slot.has_value(); }
   void take(place at, value&& member) const {
     out[*at->slot] = std::move(member);
@@ -226,6 +219,15 @@ struct part_finder {
 
 } // namespace
 
+json_tree make_tree(std::string_view json, bool is_whole) {
+  const bool stays = is_whole && !json.contains('\n') && !json.contains('\r');
+  return {stays ? std::string{json} : without_white_space(json)};
+}
+
+json_paths::json_paths() = default;
+json_paths::json_paths(json_paths&&) noexcept = default;
+json_paths::~json_paths() = default;
+
 void json_paths::add(const member_path& path, std::optional<size_t> slot) {
   auto* at = &root_;
   for (const auto& step : path) {
@@ -239,9 +241,22 @@ bool json_paths::has_met(const std::string& name) const {
   return std::ranges::find(root_.children, path_step{name}, &node::step)->is_met;
 }
 
+void json_paths::place(std::span<found_member> members, values& out, std::vector<bool>& found) {
+  has_similar_name_ = false;
+  for (auto& [slot, member] : members) {
+    out[slot] = std::move(member);
+    found[slot] = true;
+  }
+}
+
 void json_paths::extract(std::string_view text, const char* subject, values& out, std::vector<bool>& found) {
+  if (root_.is_complete) {
+    if (!quick_) quick_ = std::make_unique<quick_json>();
+    members_.clear();
+    if (quick_->read(root_, text, members_)) return place(members_, out, found);
+  }
   slot_filler filler{out, found};
-  json_walk{text, buffer_, filler, slot_filler::enter(root_)}.run(subject);
+  json_walk{text, buffer_, filler, slot_filler::enter(&root_)}.run(subject);
   update_completeness(root_);
   has_similar_name_ = filler.has_similar_name;
   const char first = text[text.find_first_not_of(" \t\r\n")];

@@ -18,6 +18,7 @@ public:
   // The value with the defaults that whole objects and nested members need. It is valid until the next call.
   // Throws data_error.
   std::string_view complete(std::string_view value);
+  [[nodiscard]] bool completes_text() const { return completes_text_; }
 
 private:
   const source_plan& source_;

@@ -153,7 +153,9 @@ void row_reader::read_columns(const client::received& record, source_row& out, b
   if (decode_ && uses_key_ && parts.key) parts.key = decode_(true, *parts.key);
   if (decode_ && uses_value_) parts.value = decode_(false, *parts.value);
   defaults_.preset(out.columns);
-  if (!in_value_.empty())
+  if (given_)
+    in_value_.place(*std::exchange(given_, std::nullopt), out.columns, found_);
+  else if (!in_value_.empty())
     extract(in_value_, defaults_.complete(*parts.value), "its value", out.columns, found_, wording_);
   if (!in_key_.empty() && parts.key) extract(in_key_, *parts.key, "its key", out.columns, found_, wording_);
   if (in_value_.has_similar_name()) note_similar_names(field::origin::member, *parts.value);

@@ -51,6 +51,12 @@ public:
   void read_unchanged(const client::received& record, source_row& out) { read_columns(record, out, true); }
   // After that: see part_values.
   void for_each_further_row(const std::function<void(values&)>& visit) { parts_.for_each_further_row(visit); }
+  // What others may find in the records' values beforehand. Null if they cannot.
+  [[nodiscard]] const json_paths::node* paths_for_others() const {
+    return decode_ || defaults_.completes_text() ? nullptr : in_value_.settled();
+  }
+  // Their findings, or none, for the next record that is read.
+  void take_members(std::optional<std::span<found_member>> members) { given_ = members; }
   // The columns of that row, without those of other sources.
   [[nodiscard]] row alone(const source_row& of) const;
 
@@ -90,6 +96,7 @@ private:
   part_decoder decode_;
   bool uses_key_ = false, uses_value_ = false;
   json_paths in_value_, in_key_;
+  std::optional<std::span<found_member>> given_;
   std::vector<size_t> metadata_slots_;
   std::vector<size_t> json_slots_; // of the members before an arrow
   std::vector<bool> found_, found_in_sample_;

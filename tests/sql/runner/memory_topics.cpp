@@ -77,7 +77,7 @@ public:
   [[nodiscard]] bool is_done() const override { return progress_.read == progress_.wanted; }
   [[nodiscard]] client::scan_progress progress() const override { return progress_; }
 
-  client::result<void> read(const query::record_visitor& visit) override {
+  client::result<void> read_batches(const query::batch_visitor& visit) override {
     const auto partition = turn_++ % positions_.size();
     const auto& records = topic_.partitions()[partition];
     auto& offset = positions_[partition];
@@ -94,7 +94,7 @@ public:
       for (const auto& header : each.headers)
         record.headers.push_back({header.key, header.value});
       ++progress_.read;
-      visit(record);
+      visit({&record, 1});
     }
     return {};
   }

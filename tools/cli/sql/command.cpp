@@ -3,6 +3,7 @@
 #include "schema/base/joined.hpp"
 #include "schema/internal_topics.hpp"
 #include "schema/ownership_offsets.hpp"
+#include "schema/seams/process_posix.hpp"
 #include "schema/topic_config.hpp"
 #include "services/formats/input_source.hpp"
 #include "services/formats/text_encoding.hpp"
@@ -100,7 +101,7 @@ int run_select(const client::cluster& cluster, const query::planned_query& query
   const auto summary =
       query::run_query(cluster, query, memory, settings.on_bad_record == streams::bad_record_policy::skip,
                        {emit, [&term](const auto& text) { term.say(text); },
-                        [&term](const auto& text) { term.warn(text); }, check});
+                        [&term](const auto& text) { term.warn(text); }, check, usable_cpus()});
   term.end_progress();
   // The program reports an output that has failed.
   if (!summary)
