@@ -10,16 +10,16 @@ pessoa_library(pessoa_query PRECOMPILED pessoa_cli_headers
     look_ahead.cpp
     name_check.cpp
     batch_parser.cpp
+    column_loss.cpp
+    schema_watch.cpp
   LINK pessoa_reports pessoa_schemas pessoa_sql)
 
 # Continuous queries. A library of its own, so that the console does not link them.
 pessoa_library(pessoa_query_streams PRECOMPILED pessoa_cli_headers
   SOURCES
-    column_loss.cpp
     day_calendar.cpp
     followed_tables.cpp
     regrouping.cpp
-    schema_watch.cpp
     stream_schemas.cpp
     topology.cpp
     stream_group_topology.cpp

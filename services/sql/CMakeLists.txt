@@ -29,7 +29,7 @@ pessoa_library(pessoa_sql
     planner/tree_compiler.cpp
     planner/tree_expressions.cpp
     planner/tree_planner.cpp
-    planner/view_description.cpp
+    planner/result_tracer.cpp
     planner/windows.cpp
     operators/changing_grouping.cpp
     operators/clock_filter.cpp
@@ -104,5 +104,6 @@ pessoa_library(pessoa_sql
     execution/part_values.cpp
     planner/row_scope_parts.cpp
     evaluator/quick_json.cpp
+    planner/json_nulls.cpp
   LINK pessoa_types_columns pessoa_types_forms pessoa_types_zones pessoa_client
   PRIVATE_LINK pessoa_types_md5 pessoa_pg_query pessoa_re2 Boost::headers fmt::fmt PkgConfig::simdjson)

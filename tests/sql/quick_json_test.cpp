@@ -106,6 +106,13 @@ TEST_CASE("json: the quick parser takes every ordinary object, and accepts nothi
   }
 }
 
+TEST_CASE("json: both parsers judge extreme numbers alike") {
+  auto thorough = thorough_paths(), settled = settled_paths();
+  for (const auto& number : std::vector<std::string>{"0e400", "1e308", "1e309", "1e-400", "0.001e310",
+                                                     "1" + std::string(320, '0') + "e-100"})
+    CHECK(outcome_of(settled, R"({"a":)" + number + "}") == outcome_of(thorough, R"({"a":)" + number + "}"));
+}
+
 TEST_CASE("json: a batch that several threads parse keeps its order") {
   auto thorough = thorough_paths(), settled = settled_paths();
   random_json random{2};

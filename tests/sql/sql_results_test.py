@@ -163,6 +163,20 @@ class Description(Results):
         self.insert(statement, "--name", "second")
         self.assertEqual(self.await_description("totals")["publisher"], "query second")
 
+    def test_a_result_names_its_own_columns_that_have_json_null(self):
+        for topic, with_header in ("a", 1), ("b", 2):
+            self.described(topic, [ID, {"name": "doc", "type": "json"}, {"name": "other", "type": "json"}])
+            self.put(topic, [{"key": key_of(number), "value": json.dumps({"id": number, "doc": None, "other": None}),
+                              "headers": {"json-nulls": '["doc"]'} if number == with_header else {}} for number in (1, 2)])
+        for number, (select, expected) in enumerate((
+                ("doc AS d, other AS doc FROM a", [["d"], None]),
+                ("b.doc FROM a JOIN b ON b.id = a.id", [None, ["doc"]]),
+                ("* FROM a JOIN b ON b.id = a.id", [["a.doc"], ["b.doc"]]))):
+            self.insert(f"INSERT INTO out{number} SELECT {select}")
+            self.await_written(f"out{number}", 2)
+            lines = self.ok("consume", f"out{number}", "-o", "start", "-e", "-f", "%k\t%h\n").out.decode().splitlines()
+            self.assertEqual([(found := re.search(r"\[.*\]", line)) and json.loads(found[0]) for line in sorted(lines)], expected)
+
     def test_an_unmatched_row_has_null_in_each_described_column(self):
         self.table("orders", [("1", {"id": 1})])
         self.described("notes", [ID, LAND])
@@ -206,6 +220,8 @@ class ChangedSource(Results):
         self.assertIn(b"no longer has the column amount", self.run_command("streams", "describe", "sql-out").out)
         self.fails(1, "no longer has the column amount", "sql", statement)
         self.fails(1, "no longer has the column amount", "sql", statement + " WHERE coalesce(amount, 0) > 0")
+        self.fails(1, "no longer has the column amount", "sql",
+                   "INSERT INTO out SELECT sum(coalesce(amount, 0) + coalesce(net, 0)) FROM orders")
         self.assertEqual(self.written("out"), before)
 
         self.assertIn("write its new name", said)

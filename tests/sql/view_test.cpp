@@ -371,6 +371,10 @@ TEST_CASE("view: each result has a key") {
   CHECK(keys_of("SELECT b.k FROM a JOIN b ON b.id = a.k", describe_with_keys()) == keys{"p"});
   CHECK(keys_of("SELECT b.id FROM a JOIN b ON b.k = a.id", describe_with_keys())
         == keys{R"({"a":"p","b":"q"})"});
+  CHECK(keys_of("SELECT l.id FROM a JOIN b ON b.id = a.k JOIN b l ON l.k = a.id", describe_with_keys())
+        == keys{R"({"a":"p","b":"q"})"});
+  CHECK(keys_of("SELECT l.id FROM a JOIN b ON b.id = a.k FULL JOIN b l ON l.id = a.id", describe_with_keys())
+        == keys{R"({"a":"p","b":null})", R"({"a":null,"b":"q"})"});
   CHECK(keys_of("SELECT id FROM a UNION ALL SELECT id FROM b")
         == keys{R"({"branch":1,"a":"p"})", R"({"branch":2,"b":"q"})"});
   CHECK(keys_of("SELECT unnest(tags) FROM a") == keys{R"({"a":"p","position":1})"});

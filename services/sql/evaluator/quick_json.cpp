@@ -12,7 +12,7 @@ namespace json = simdjson::ondemand;
 struct quick_json::walk {
   using node = json_paths::node;
   // The parser keeps seven times the longest text.
-  static constexpr size_t text_bytes_max = 256 << 10, depth_max = 100;
+  static constexpr size_t text_bytes_max = 256 << 10, depth_max = 100, number_bytes_max = 100;
 
   bool run(const node& root, std::string_view text) {
     if (text.size() > text_bytes_max || !text.starts_with('{') || !text.ends_with('}')) return false;
@@ -78,7 +78,11 @@ struct quick_json::walk {
              && take(std::in_place_type<std::monostate>);
     }
     default:
-      if (part.get_double().error() != simdjson::SUCCESS) return false;
+      // RapidJSON refuses long numbers, and 0e400.
+      if (double number = 0; part.get_double().get(number) != simdjson::SUCCESS
+                             || token.size() > number_bytes_max
+                             || (number == 0 && token.find_first_of("eE") != token.npos))
+        return false;
       if (is_wanted) out->emplace_back(*at->slot, json_number{std::string{without_last_spaces(token)}});
       return true;
     }

@@ -8,6 +8,7 @@
 #include "services/sql/values/value_codec.hpp"
 
 #include <algorithm>
+#include <ranges>
 
 namespace pessoa::sql {
 
@@ -51,6 +52,23 @@ struct key_results {
   }
 };
 
+// The header of a result, from those of its sources, which it removes from the row. A sink ignores one that is no array too.
+std::string take_json_nulls(const tree_plan& of, values& result) {
+  values names;
+  for (const auto& passed : of.json_nulls | std::views::reverse) {
+    const auto header = to_text(result.back());
+    result.pop_back();
+    try {
+      for (const auto& column : header.starts_with('[') ? elements_of(header) : values{})
+        for (auto [at, end] = passed.equal_range(to_text(column)); at != end; ++at)
+          names.emplace_back(at->second);
+    } catch (const data_error&) {
+      continue;
+    }
+  }
+  return names.empty() ? std::string{} : array_of(names);
+}
+
 } // namespace
 
 view::view(const plan& of, memory_budget& memory, operator_hooks hooks, bool skips_failures,
@@ -89,11 +107,7 @@ void view::encode(std::string& usual_key, std::string& full_key, std::string& va
 }
 
 void view::take(values result, int64_t weight) {
-  std::string json_nulls;
-  if (plan_.tree->has_json_nulls) {
-    if (!is_null(result.back())) json_nulls = to_text(result.back());
-    result.pop_back();
-  }
+  const auto json_nulls = take_json_nulls(*plan_.tree, result);
   const auto& usual = result[plan_.columns.size()];
   if (is_null(usual)) return count_failure({"a result", "its _key is NULL", false}, weight);
   const auto key_text = to_text(result.back());

@@ -109,12 +109,14 @@ struct operator_plan {
   bool shows_order = false;         // the order of its rows reaches the results
 };
 
+using json_results = std::multimap<std::string, std::string>; // their names, by the columns that they pass on
+
 struct tree_plan {
   operator_plan root;
   size_t column_count = 0;
   // One for each of plan::columns. A view's are followed by its usual key, and by its full key if that can differ.
   std::vector<size_t> results;
-  bool has_json_nulls = false; // a last one has that header of the row whose key the result keeps
+  std::vector<json_results> json_nulls = {}; // one for each further result, which is that header of a source
   // Of a query that groups a stream: `root` gives the inputs of plan::grouping. This has the aggregate without its input, and
   // then the filters and maps that make a result of each group.
   std::vector<operator_plan> behind_groups = {};

@@ -101,7 +101,7 @@ void plan_records(statement& of, const plan_options& options, plan& out) {
   out.links = rows.links();
   if (of.target) {
     out.results = describe_results(of, out);
-    out.alternatives = find_alternatives(of);
+    out.alternatives = find_alternatives(clauses_of(of));
   }
 }
 

@@ -35,19 +35,18 @@ std::string column_entry(const source_plan& source, const member_path& path) {
 bool has_successor(const plan& of, const source_plan& source, const field& read,
                    const std::set<std::string>& recorded) {
   const auto others = of.alternatives.find(read.name);
-  return std::ranges::any_of(source.fields, [&](const field& each) {
-    const bool is_alternative = of.tree
-                                    ? read.has_alternative && each.has_alternative
-                                    : others != of.alternatives.end() && others->second.contains(each.name);
-    return is_alternative && each.described != nullptr && !recorded.contains(column_entry(source, each.path));
-  });
+  return others != of.alternatives.end() && std::ranges::any_of(source.fields, [&](const field& each) {
+           return others->second.contains(each.name) && each.described != nullptr
+                  && !recorded.contains(column_entry(source, each.path));
+         });
 }
 
 } // namespace
 
-std::map<std::string, std::set<std::string>> find_alternatives(const statement& resolved) {
+std::map<std::string, std::set<std::string>> find_alternatives(const std::vector<const syntax*>& clauses) {
   alternative_finder finder;
-  for_each_clause(resolved, [&finder](const syntax& clause) { finder.visit(clause); });
+  for (const auto* each : clauses)
+    finder.visit(*each);
   for (const auto& each : finder.read_alone)
     finder.found.erase(each);
   return std::move(finder.found);

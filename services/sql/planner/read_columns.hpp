@@ -6,7 +6,7 @@
 namespace pessoa::sql {
 
 // For plan::alternatives.
-std::map<std::string, std::set<std::string>> find_alternatives(const statement& resolved);
+std::map<std::string, std::set<std::string>> find_alternatives(const std::vector<const syntax*>& clauses);
 
 struct read_columns {
   // Those that are described, or were. Each is a topic, a space, and a column as a statement spells it.

@@ -21,8 +21,7 @@ struct row_key {
   size_t usual_count = 0;
 
   void add(key_part part) {
-    if (usual_count == parts.size()) ++usual_count;
-    parts.push_back(std::move(part));
+    parts.insert(parts.begin() + static_cast<ptrdiff_t>(usual_count++), std::move(part));
   }
 };
 
@@ -85,8 +84,8 @@ private:
     const auto right = key_of(node.inputs.back());
     const bool keeps_key =
         node.join != join_kind::full && !out.parts.empty() && should_have_one_match(node, right);
-    if (!keeps_key && out.usual_count == out.parts.size()) out.usual_count += right.usual_count;
-    out.parts.append_range(right.parts);
+    for (size_t i = 0; i < right.parts.size(); ++i)
+      !keeps_key&& i < right.usual_count ? out.add(right.parts[i]) : out.parts.push_back(right.parts[i]);
     if (node.join != join_kind::full) return out;
     // The key of a side that is missing is spelt like that of a group of NULLs.
     auto& marks = wrap(node.inputs.back(), logical_plan::kind::map).columns;

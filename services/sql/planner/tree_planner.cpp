@@ -1,13 +1,14 @@
 #include "services/sql/planner/tree_planner.hpp"
 
-#include "schema/row_headers.hpp"
 #include "services/sql/planner/binder.hpp"
+#include "services/sql/planner/json_nulls.hpp"
 #include "services/sql/planner/pruning.hpp"
 #include "services/sql/planner/pushdown.hpp"
+#include "services/sql/planner/read_columns.hpp"
 #include "services/sql/planner/result_keys.hpp"
+#include "services/sql/planner/result_tracer.hpp"
 #include "services/sql/planner/stream_shape.hpp"
 #include "services/sql/planner/tree_compiler.hpp"
-#include "services/sql/planner/view_description.hpp"
 
 #include <algorithm>
 
@@ -32,22 +33,6 @@ std::vector<syntax> add_keys(const statement& of, bound_query& query, column_reg
   std::vector<syntax> out{keys.emplace_back(registry.define(usual, "its key")).column};
   if (full) out.push_back(keys.emplace_back(registry.define(*full, "its key")).column);
   return out;
-}
-
-// None unless the source can have that header.
-std::optional<syntax> add_json_nulls(logical_plan& rows, size_t source, column_registry& registry,
-                                     const plan& of) {
-  const auto& description = of.sources[source].description;
-  const auto is_json = [](const auto& column) { return column.type.kind == types::data_kind::json; };
-  if (!description || std::ranges::none_of(description->columns, is_json)) return std::nullopt;
-  syntax header{.of = syntax::kind::header,
-                .name = captured_row::json_nulls_header,
-                .source = source,
-                .is_guess = true};
-  registry.number(header);
-  return wrap(rows, logical_plan::kind::map)
-      .columns.emplace_back(registry.define(header, header.name))
-      .column;
 }
 
 // Whether its results follow from single records of one source.
@@ -81,11 +66,10 @@ void plan_tree(const statement& of, const plan_options& options, plan& out) {
   std::optional<syntax> usual_key;
   auto results =
       out.is_view() ? add_keys(of, query, registry, out, options, usual_key) : std::vector<syntax>{};
-  if (of.target && usual_key && usual_key->reads_record())
-    if (auto header = add_json_nulls(query.rows, usual_key->source, registry, out)) {
-      results.push_back(std::move(*header));
-      tree->has_json_nulls = true;
-    }
+  const auto headers =
+      of.target && out.is_view() ? add_json_nulls(query.rows, registry, out) : std::map<size_t, syntax>{};
+  for (const auto& [source, header] : headers)
+    results.push_back(header);
   if (shape && !shape->definition.empty() && shape->window_times.empty())
     usual_key = derive_key(query.rows, registry, out, false).usual;
   for (size_t i = 0; i < query.results.size(); ++i) {
@@ -99,7 +83,17 @@ void plan_tree(const statement& of, const plan_options& options, plan& out) {
   tree->root = compile_tree(query.rows, options, out, of.target ? results : std::vector<syntax>{},
                             typed_results, shape.value_or(stream_shape{}).window_times);
   if (shape) split_at_groups(query.rows, *shape, *tree, out);
-  if (of.target) out.results = describe_view(query.rows, query.results, typed_results, usual_key, out);
+  if (of.target) {
+    const auto traced = trace_results(query.rows, query.results, typed_results, usual_key, out);
+    out.results = describe_results(traced, out);
+    for (const auto& [source, header] : headers)
+      tree->json_nulls.push_back(find_json_results(traced, source, out));
+    std::vector<const syntax*> clauses;
+    for_each_operator(query.rows, [&clauses](const logical_plan& node) {
+      for_each_expression(node, [&clauses](const syntax& each) { clauses.push_back(&each); });
+    });
+    out.alternatives = find_alternatives(clauses);
+  }
   tree->column_count = registry.size();
   for (const auto& each : results)
     tree->results.push_back(*each.column_id);

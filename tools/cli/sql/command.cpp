@@ -174,6 +174,7 @@ int run_statement(program::console& term, const sql_options& o, program::command
   const auto target = parsed->target;
   auto continuous = o.continuous;
   continuous.statement = query::describe_conversions(o.schemas, o.zone) + parsed->text;
+  continuous.encoding = o.schemas.encode;
   continuous.worker.settings.statement = parsed->text;
   if (const auto contradiction = find_contradiction(o, app, target.has_value()))
     return term.usage(*contradiction, program_name);

@@ -15,6 +15,7 @@ struct continuous_options {
   std::chrono::milliseconds step_interval{25}; // the least time between two steps of a view
   std::string statement = {};                  // with the flags that decide its results
   bool drops_unmatched = false;
+  schemas::encode_options encoding = {};
   streams::topology_record earlier = {}; // of its last run
 
   // It has never run, or was reset.

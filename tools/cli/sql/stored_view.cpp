@@ -104,7 +104,8 @@ std::string describe_program(const continuous_options& options, const schemas::r
                     static_cast<int>(options.worker.settings.on_bad_record));
   for (const auto& each : {schemas.encoders.keys, schemas.encoders.values})
     out += joined(' ', each ? each->id() : 0);
-  return joined(out, ' ', options.statement);
+  return joined(out, ' ', options.encoding.has_literal_times ? 1 : 0, options.encoding.message, ' ',
+                options.statement);
 }
 
 client::result<streams::state_directory> open_state_directory(persistence::storage_env& disk,

@@ -3,14 +3,13 @@
 
 #include "services/sql/planner/logical_plan.hpp"
 #include "services/sql/planner/name_scope.hpp"
-#include "services/sql/planner/plan.hpp"
+#include "services/sql/planner/result_description.hpp"
 
 namespace pessoa::sql {
 
 // `compiled` has an expression for each result. `key` is the usual one of result_keys.hpp; none if the statement chooses it.
 // Requires: `of` has the compiled tree.
-types::record_description describe_view(const logical_plan& tree, const result_items& results,
-                                        const expressions& compiled, const std::optional<syntax>& key,
-                                        const plan& of);
+traced_results trace_results(const logical_plan& tree, const result_items& results,
+                             const expressions& compiled, const std::optional<syntax>& key, const plan& of);
 
 } // namespace pessoa::sql

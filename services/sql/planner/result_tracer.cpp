@@ -1,7 +1,6 @@
-#include "services/sql/planner/view_description.hpp"
+#include "services/sql/planner/result_tracer.hpp"
 
 #include "services/sql/planner/operator_plan.hpp"
-#include "services/sql/planner/result_description.hpp"
 
 #include <ranges>
 
@@ -94,10 +93,9 @@ private:
 
 } // namespace
 
-types::record_description describe_view(const logical_plan& tree, const result_items& results,
-                                        const expressions& compiled, const std::optional<syntax>& key,
-                                        const plan& of) {
-  return describe_results(result_tracer{tree, of}.run(results, compiled, key), of);
+traced_results trace_results(const logical_plan& tree, const result_items& results,
+                             const expressions& compiled, const std::optional<syntax>& key, const plan& of) {
+  return result_tracer{tree, of}.run(results, compiled, key);
 }
 
 } // namespace pessoa::sql
