@@ -10,7 +10,6 @@
 #include "services/query/part_decoder.hpp"
 #include "services/sql/planner/type_record.hpp"
 #include "services/sql/values/value_codec.hpp"
-#include "services/types/time_text.hpp"
 
 #include <algorithm>
 

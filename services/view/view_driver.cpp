@@ -153,11 +153,17 @@ std::string describe_failure(const view_cache& cache) {
   return joined(first.subject, ": ", first.reason);
 }
 
+client::error describe_any_hold() {
+  return client::with_remedy(
+      ec::invalid_record, "the results wait until this row is corrected or deleted",
+      "correct or delete the row, change the statement, or leave such rows out with --on-bad-record skip");
+}
+
 client::error describe_hold(const view_cache& cache) {
   PESSOA_ASSERT(cache.is_held());
-  return client::with_remedy(
-      ec::invalid_record, joined(hold_subject, ": ", describe_failure(cache)),
-      "correct or delete the row, change the statement, or leave such rows out with --on-bad-record skip");
+  auto out = describe_any_hold();
+  out.message += ": " + describe_failure(cache);
+  return out;
 }
 
 } // namespace pessoa::view

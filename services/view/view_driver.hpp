@@ -75,8 +75,9 @@ private:
 
 // "topic orders, partition 0, offset 3: division by zero", for the first bad row.
 std::string describe_failure(const view_cache& cache);
-inline constexpr const char* hold_subject = "the results wait until this row is corrected or deleted";
-// Names the row that holds the results back, with the way on. Requires: is_held().
+// That a bad row holds the results back, with the way on.
+client::error describe_any_hold();
+// The same with the row that holds the results back. Requires: is_held().
 client::error describe_hold(const view_cache& cache);
 
 } // namespace pessoa::view

@@ -56,7 +56,7 @@ public:
       stall_ = client::with_remedy(ec::timed_out, progress.status.error, "pessoa cluster health");
     const auto causes = has_task && !stall_ ? driver_->causes() : std::nullopt;
     if (std::exchange(causes_, causes) != causes && causes) {
-      reporter_.forget_rows(hold_subject);
+      reporter_.forget_rows(describe_any_hold());
       reporter_.findings().latest_causes = {causes->row, causes->result};
     }
     if (has_task && progress.status.state == "running" && !tidying_) tidying_.emplace(keep_records());

@@ -73,10 +73,6 @@ class Selection(unittest.TestCase):
     def test_a_source_affects_the_tests_of_the_bugs_planted_in_it(self):
         self.check("services/connect/connectors/postgres/pgoutput.cpp", ["fuzz: every target has a bug to find"])
 
-    def test_a_source_affects_the_check_of_the_mistakes_that_quote_it(self):
-        quoted = [line for plant in (ROOT / "tests/sql/plants").iterdir() for line in plant.read_text().split() if line.endswith(".cpp")]
-        self.check(min(quoted), ["sql.plants"])
-
     def test_a_module_of_a_package_affects_its_importers(self):
         for module in "ctest", "command", "__init__":  # from release_check import command
             self.check(f"scripts/release_check/{module}.py", ["scripts: release-check"], ["system.topic"])

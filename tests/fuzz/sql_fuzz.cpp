@@ -81,7 +81,8 @@ void plan_and_run(const sql::statement& parsed, bool ends, const std::vector<std
       sql::make_plan(parsed, {{"t", "table"}, {}, ends ? std::optional<int64_t>{0} : std::nullopt});
   PESSOA_ASSERT(planned || !planned.error().hint.empty(), lines.front());
   try {
-    if (planned && (*planned)->tree) (ends ? run_to_end : run_view)(**planned, lines);
+    if (planned && (*planned)->tree && !(*planned)->takes_records)
+      (ends ? run_to_end : run_view)(**planned, lines);
   } catch (const sql::query_failure& failure) {
     PESSOA_ASSERT(!failure.why.hint.empty(), failure.why.message);
   }

@@ -109,8 +109,8 @@ TEST_CASE("owners: a transactional id belongs to one owner", "[protocol]") {
   CHECK(is_transactional_id_of("query shop", "shop.shop.orders.repartition.0"));
   CHECK_FALSE(is_transactional_id_of("query shop", "shop.0"));
   CHECK_FALSE(is_transactional_id_of("query shop", "shop.eu.loader"));
-  CHECK(is_transactional_id_of("query shop", "connect.shop.0"));
-  CHECK_FALSE(is_transactional_id_of("query shop", "connect.shop.1"));
+  CHECK(is_transactional_id_of("query shop", "shop.view.changelog.0"));
+  CHECK_FALSE(is_transactional_id_of("query shop", "connect.shop.0"));
 }
 
 TEST_CASE("owners: a catalog keeps them, and its version rises only with one", "[protocol]") {

@@ -64,7 +64,7 @@ CLUSTER_PLANTS = ["commits_during_cut", "pause_before_markers", "open_transactio
                   "unchanged_rows_not_sent", "older_generations_stay", "opening_without_a_sweep", "changed_statement_not_reread",
                   "reread_ends_early", "missed_deletions_not_reread", "empty_group_keeps_result", "addition_before_retraction",
                   "view_reads_beyond_the_cut", "view_ignores_gaps", "view_takes_an_old_cut", "view_keeps_old_results",
-                  "view_misses_deletions", "cut_within_a_transaction", "compaction_passes_the_cut",
+                  "view_misses_deletions", "view_saves_no_deletion_mark", "cut_within_a_transaction", "compaction_passes_the_cut",
                   "load_moves_at_once", "overload_by_the_average", "load_ignores_the_counts", "slight_load_moves",
                   "replicas_stay_under_load", "delta_without_a_new_epoch",
                   "lookup_without_confirmation", "lookup_before_the_index", "lookup_passes_a_transaction",

@@ -51,7 +51,7 @@ public:
   void read_unchanged(const client::received& record, source_row& out) { read_columns(record, out, true); }
   // After that: see part_values.
   void for_each_further_row(const std::function<void(values&)>& visit) { parts_.for_each_further_row(visit); }
-  // What others may find in the records' values beforehand. Null if they cannot.
+  // The members that others may find in the records' values beforehand. Null if they cannot.
   [[nodiscard]] const json_paths::node* paths_for_others() const {
     return decode_ || defaults_.completes_text() ? nullptr : in_value_.settled();
   }

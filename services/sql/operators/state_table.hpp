@@ -30,7 +30,7 @@ public:
   virtual void rewrite(const visitor& keeps) = 0;
 };
 
-// The state travels as a sequence of byte strings. What the latter returns is valid until its next call.
+// The state travels as a sequence of byte strings. A string of the latter is valid until its next call.
 using state_writer = std::function<void(std::string_view)>;
 using state_reader = std::function<std::string_view()>;
 

@@ -22,7 +22,7 @@ enum class empty_text : uint8_t { text, null, by_other_values };
 // The values of a member, apart from NULL and empty text. A later one outweighs an earlier one.
 enum class member_content : uint8_t { nothing, numbers_or_times, other };
 
-// What the records say about a member. It settles the type of one without a description; see settled_types.hpp.
+// The records' evidence about a member. It settles the type of one without a description; see settled_types.hpp.
 struct field_sample {
   member_content content = member_content::nothing;
   bool has_empty_text = false;

@@ -37,7 +37,7 @@ public:
   }
 
 private:
-  // What an outer join can replace by NULL says nothing about its results.
+  // An outer join can replace any column of an optional input by NULL.
   void learn(const logical_plan& node, bool is_optional) {
     using enum logical_plan::kind;
     for (size_t side = 0; side < node.inputs.size(); ++side)

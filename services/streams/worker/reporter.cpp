@@ -87,8 +87,8 @@ void reporter::change_state(condition state, const std::optional<error>& cause) 
   ++version_;
 }
 
-void reporter::forget_rows(std::string subject) {
-  forgotten_subject_ = std::move(subject);
+void reporter::forget_rows(const error& unquoted) {
+  unquoted_ = make_reported_error(unquoted, 0);
   findings_.latest_causes = {};
   ++version_;
 }
@@ -179,7 +179,7 @@ routine<void> reporter::report() {
     std::vector<client::record> records;
     if (unwritten_error_)
       records.push_back(stored.error_record(stored.last_error.emplace(*unwritten_error_)));
-    if (forgotten_subject_) collect_forgetting(stored, records);
+    if (unquoted_) collect_forgetting(stored, records);
     if (version != written_version_) {
       auto own = own_;
       for (const auto& each : group.members)
@@ -197,7 +197,7 @@ routine<void> reporter::report() {
     written_version_ = version;
     if (version == version_) {
       unwritten_error_.reset();
-      forgotten_subject_.reset();
+      unquoted_.reset();
     }
     unconfirmed_counts_.clear();
   }
@@ -206,10 +206,8 @@ routine<void> reporter::report() {
 void reporter::collect_forgetting(application_reports& stored, std::vector<client::record>& records) const {
   records.append_range(application_reports::cause_deletions());
   auto& last = stored.last_error;
-  if (own_.error || !last || !last->message.contains(*forgotten_subject_)
-      || last->message == forgotten_subject_)
-    return;
-  last->message = *forgotten_subject_;
+  if (own_.error || !last || !unquoted_ || last->remedy != unquoted_->remedy) return;
+  if (std::exchange(last->message, unquoted_->message) == unquoted_->message) return;
   records.push_back(stored.error_record(*last));
 }
 

@@ -26,8 +26,8 @@ public:
   void start(const client::known_topic& home);
   // After the tasks' turns in each step.
   void poll();
-  // The reports drop the rows that they have quoted so far. A last error that contains `subject` becomes just that.
-  void forget_rows(std::string subject);
+  // The reports drop the rows that they have quoted so far. A last error with the remedy of `unquoted` gets its message.
+  void forget_rows(const error& unquoted);
   // The worker has begun to end. It may be called again, also with an error of the last commits.
   void note_end(const std::optional<error>& failure);
   // Ends when all is stored, or cannot be stored in time. Requires: note_end().
@@ -55,7 +55,7 @@ private:
   instant member_since_{};
   worker_report own_;
   std::optional<reported_error> unwritten_error_;
-  std::optional<std::string> forgotten_subject_;
+  std::optional<reported_error> unquoted_;
   uint64_t version_ = 1; // rises with each change of the above
   bool has_failure_ = false;
   bool has_worked_ = false;

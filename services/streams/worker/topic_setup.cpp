@@ -142,7 +142,7 @@ private:
                             "was killed counts until "
                             "its session has expired");
     if (has_tables()) co_return result<void>{}; // each task says that it rereads
-    // What follows a semicolon may change under the same statement.
+    // The text behind a semicolon may change under the same statement.
     const auto checksum = [](std::string_view statement) { return statement.substr(0, statement.find(';')); };
     if (checksum(recorded_.statement) == checksum(wanted_.statement)) co_return result<void>{};
     options_.log(plan_.application()

@@ -95,7 +95,7 @@ sql::view::result_encoder make_encoder(const schemas::record_schemas& schemas, c
           .limit_name = "max.message.bytes of topic " + target + " as it was at the worker's start"};
 }
 
-// What decides the bytes of a view's state, apart from its topics.
+// All that decides the bytes of a view's state, apart from its topics.
 std::string describe_program(const continuous_options& options, const schemas::record_schemas& schemas,
                              size_t bytes_max) {
   std::error_code unknown;
