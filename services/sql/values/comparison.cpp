@@ -163,6 +163,8 @@ void append_group_key(std::string& out, const value& of) {
   if (const auto* text = std::get_if<std::string>(&of)) return append_bytes(out += 's', *text);
   if (const auto* respelt = std::get_if<respelt_text>(&of))
     return append_bytes(out += respelt->text->is_tree ? 'j' : 's', respelt->text->normal);
+  if (const auto* number = std::get_if<json_number>(&of))
+    if (const auto plain = normal_number(number->text)) return append_bytes(out += 's', *plain);
   if (is_null(of))
     out += 'n';
   else
