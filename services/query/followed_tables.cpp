@@ -8,6 +8,7 @@
 #include "services/reports/partition_choice.hpp"
 
 #include <algorithm>
+#include <ranges>
 
 namespace pessoa::query {
 
@@ -191,8 +192,14 @@ client::result<void> followed_tables::catch_up(table& behind, const std::stop_to
     if (stop.stop_requested()) return {};
     PESSOA_CHECK(reader.read(apply));
   }
+  const auto partitions = reader.ranges() | std::views::keys | std::ranges::to<std::vector>();
+  PESSOA_TRY(const auto ranges, source_.offsets_of(partitions));
+  partition_ends starts;
+  for (const auto& [at, range] : std::views::zip(partitions, ranges))
+    starts[at.partition] = range.start;
   const auto held = lock();
   behind.rows->settle();
+  behind.rows->drop_before(starts);
   for (auto& each : behind.rows->take_warnings(true))
     warnings_.push_back(std::move(each));
   return {};

@@ -38,7 +38,6 @@ public:
         query_(plan_, memory,
                {.on_failure = [this](const sql::row_failure& failure, int64_t) { reject(failure); },
                 .on_work = [this] { step(); },
-                .warn = hooks.warn,
                 .decode = make_part_decoder(decoding_),
                 .read =
                     [this](size_t source) {

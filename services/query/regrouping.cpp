@@ -67,7 +67,7 @@ public:
           .why;
     // It fences a worker that does the same, and what that has committed is then read.
     auto settings = cluster_.settings();
-    PESSOA_CHECK(settings.set("transactional.id", joined(earlier_.application, '.', repartition_, ".0")));
+    PESSOA_CHECK(settings.set("transactional.id", first_groups_task(earlier_.application)));
     PESSOA_TRY(auto writer, client::producer::create(cluster_, settings));
     PESSOA_CHECK(writer.begin_transaction());
     PESSOA_CHECK(find_changes());

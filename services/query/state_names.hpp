@@ -2,6 +2,7 @@
 #pragma once
 
 #include <array>
+#include <string>
 
 namespace pessoa::query {
 
@@ -12,5 +13,10 @@ inline constexpr std::array side_names{"left", "right"};
 // The rights of a query follow from these two lists. Any operator may have a changelog.
 inline constexpr std::array repartition_names{groups_name, side_names[0], side_names[1]};
 inline constexpr std::array store_names{totals_name, rows_name, matches_name};
+
+// The transactional id of the task that has the first partition of the groups.
+inline std::string first_groups_task(const std::string& application) {
+  return application + '.' + application + '.' + groups_name + ".repartition.0";
+}
 
 } // namespace pessoa::query

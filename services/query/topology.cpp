@@ -74,8 +74,6 @@ std::vector<std::string> sql_topology::take_warnings(bool at_end) {
   for (auto& reader : readers_)
     for (auto& each : reader.take_warnings(at_end))
       out.push_back(std::move(each));
-  for (auto& each : mapper_.take_warnings(at_end))
-    out.push_back(std::move(each));
   return out;
 }
 

@@ -6,7 +6,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <charconv>
 #include <chrono>
+#include <cmath>
 
 namespace pessoa::types {
 
@@ -114,21 +116,32 @@ std::optional<int64_t> interval_unit(std::string_view word) {
   return std::nullopt;
 }
 
+// PostgreSQL rounds the fraction of an interval in floating point, which decides at half a microsecond.
+double fraction_in(std::string_view number) {
+  double out = 0;
+  number.remove_prefix(std::min(number.size(), number.find('.')));
+  std::from_chars(number.data(), number.data() + number.size(), out, std::chars_format::fixed);
+  return out;
+}
+
 // One amount with its unit, or a clock's reading. Adds its calendar days to `days`, and moves its months to `months`.
 std::optional<__int128_t> take_interval_part(field_reader& in, __int128_t& days, __int128_t& months) {
-  const auto amount = split_number(in.take_all("+-.0123456789"));
+  const auto number = in.take_all("+-.0123456789");
+  const auto amount = split_number(number);
   const auto whole = amount ? shifted_integer({.whole = amount->whole}, 0) : std::nullopt;
   if (!whole) return std::nullopt;
   __int128_t micros = 0;
   if (amount->fraction.empty() && in.take(":")) {
+    const auto clock = in.rest();
     micros = __int128_t{*whole} * micros_per_hour + in.minutes_and_seconds();
+    if (const auto fraction = fraction_in(clock.substr(0, clock.size() - in.rest().size())); fraction > 0)
+      micros += std::llrint(fraction * micros_per_second) - micros % micros_per_second;
   } else {
     in.take_all(" ");
     const auto unit = interval_unit(in.take_all("abcdefghijklmnopqrstuvwxyz"));
     if (!unit) return std::nullopt;
-    constexpr int64_t one = 1'000'000'000'000'000'000;
-    const __int128_t fraction = shifted_integer({.fraction = amount->fraction}, 18).value_or(0);
-    micros = __int128_t{*whole} * *unit + (fraction * *unit + one / 2) / one;
+    micros = __int128_t{*whole} * *unit
+             + std::llrint(std::ceil(fraction_in(number) * static_cast<double>(*unit) - 0.5));
     if (*unit >= micros_per_month) {
       // A fraction of a year is rounded to months, and one of a month becomes days.
       const bool is_year = *unit > micros_per_month;

@@ -56,7 +56,7 @@ public:
       : env_(env), scratch_(&env), path_(std::move(path)), cache_(leveldb::NewLRUCache(memory_bytes / 4)) {
     options_.env = &scratch_;
     options_.create_if_missing = options_.paranoid_checks = true;
-    options_.write_buffer_size = memory_bytes / 4; // it has two
+    options_.write_buffer_size = memory_bytes / 2; // a full one is written out before the next fills
     options_.max_file_size = table_file_bytes;
     options_.max_open_files = open_files_max;
     options_.block_cache = cache_.get();

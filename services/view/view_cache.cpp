@@ -121,7 +121,7 @@ view_cache::view_cache(client::cluster_access& cluster, const view_setup& setup,
     : cluster_(cluster), setup_(setup), query_(std::move(query)), decoding_(query_.decoding, setup.warn),
       memory_(setup.memory_bytes, "or raise --memory"),
       disk_(setup.open_disk ? setup.open_disk(setup.memory_bytes / 4) : nullptr),
-      view_(*query_.plan, memory_, {{}, [] {}, setup.warn, query::make_part_decoder(decoding_), disk_.get()},
+      view_(*query_.plan, memory_, {{}, [] {}, query::make_part_decoder(decoding_), disk_.get()},
             setup.skips_bad_rows, setup.encode),
       reader_(cluster, list_inputs(query_, sources_),
               [this](size_t input, const client::received& record) { return add(input, record); }),
@@ -283,7 +283,7 @@ void view_cache::purge_if_due() {
 result<void> view_cache::check_names() {
   const auto& plan = *query_.plan;
   const auto has_member = [this](size_t source, size_t slot) {
-    return view_.scan(source).reader().has_found(slot);
+    return query_.plan->sources[source].awaits_sample || view_.scan(source).reader().has_found(slot);
   };
   for (size_t source = 0; source < plan.sources.size(); ++source)
     for (const auto& each : view_.scan(source).reader().misspellings())

@@ -29,8 +29,7 @@ sql::operator_hooks make_hooks() {
           .on_work =
               [steps = size_t{0}]() mutable {
                 if (++steps > steps_max) throw sql::query_failure{ec::timed_out, "too many steps", "none"};
-              },
-          .warn = [](const std::string&) {}};
+              }};
 }
 
 void add_line(sql::scan_operator& to, const std::vector<std::string>& lines, size_t index) {

@@ -60,7 +60,7 @@ private:
 
   std::shared_ptr<const plan> plan_;
   memory_budget memory_{64 << 20, ""};
-  view view_{*plan_, memory_, {.on_work = [] {}, .warn = [](const std::string&) {}}, false, {}};
+  view view_{*plan_, memory_, {.on_work = [] {}}, false, {}};
   std::multimap<std::string, std::string> keys_; // by value
   int rows_ = 0;
 };
@@ -77,7 +77,6 @@ std::multiset<std::string> select_from(const plan& of, const texts& rows) {
       of, memory,
       operator_hooks{.on_failure = [](const row_failure& failure, int64_t) { FAIL(failure.reason); },
                      .on_work = [] {},
-                     .warn = [](const std::string&) {},
                      .read = read},
       [&](values result, int64_t) { out.insert(to_json_object(of, std::move(result))); });
   query->step();

@@ -230,6 +230,52 @@ class Insert(SqlWorld):
         self.insert("insert into out select count(*) as rows, x.k, SUM(x.n) * 2 as twice from t x where n < 9 group by 2")
         self.assertEqual(self.await_written("out", 2)[1:], [('{"k":"a"}', {"rows": 2, "k": "a", "twice": 6})])
 
+    def test_a_query_that_has_read_records_cannot_gain_an_aggregate(self):
+        self.stream("t", [{"k": "a"}])
+        worker = self.insert("INSERT INTO out SELECT k FROM t")
+        self.await_written("out", 1)
+        self.assertEqual(worker.stop(), 0)
+        self.fails(1, "(?s)without this aggregate.*streams reset sql-out", "sql", "INSERT INTO out SELECT k, count(*) FROM t GROUP BY k")
+
+    def test_a_reset_query_deletes_the_groups_that_it_no_longer_has(self):
+        self.stream("t", [{"k": "a"}, {"k": "b"}], partitions=2)
+        counts = "INSERT INTO out SELECT count(*) FROM t {} GROUP BY k"
+        worker = self.insert(counts.format(""))
+        self.await_written("out", 2)
+        self.assertEqual(worker.stop(), 0)
+        self.fails(1, "(?s)earlier results of sql-out.*topic delete out", "sql", "--name", "other", counts.format(""))
+        self.ok("streams", "reset", "sql-out", "--yes")
+        for _ in range(2):
+            self.insert(counts.format("WHERE k = 'a'"))
+        self.await_results("out", {'{"k":"a"}': {"count": 1}, '{"k":"b"}': None})
+        self.insert(counts.format("WHERE k = 'b'"), "--name", "other")
+        self.await_results("out", {'{"k":"a"}': {"count": 1}, '{"k":"b"}': {"count": 1}})
+
+    def test_a_new_aggregate_refuses_a_table_with_the_rows_of_others(self):
+        self.stream("t", [{"k": "a"}])
+        self.table("out", [('{"k":"b"}', {"count": 1})])
+        self.fails(1, "(?s)earlier results.*topic delete out", "sql", "INSERT INTO out SELECT count(*) FROM t GROUP BY k")
+        self.assertEqual(len(self.written("out")), 1)
+
+    def test_a_joined_table_loses_the_rows_that_its_topic_has_lost(self):
+        self.stream("orders", [{"customer": 1}])
+        self.table("people", [("1", {"id": 1, "name": "gone"})])
+        self.insert("INSERT INTO out SELECT c.name FROM orders o LEFT JOIN people c ON c.id = o.customer")
+        self.await_written("out", 1)
+        self.ok("topic", "truncate", "people", "--yes")
+        self.put("people", [("2", {"id": 2, "name": "kept"})])
+        self.produce("orders", [{"customer": 1}, {"customer": 2}])
+        self.assertEqual([value["name"] for _, value in self.await_written("out", 3)], ["gone", None, "kept"])
+
+    def test_using_needs_its_member_in_one_of_the_earlier_topics(self):
+        self.stream("a", [{"x": 1}])
+        self.table("b", [("1", {"x": 1, "y": 2})])
+        self.table("c", [("1", {"y": 2, "z": 3})])
+        for first in "a", "latest(b) a":
+            self.fails(1, "has the member z", "sql", f"INSERT INTO bad SELECT c.z FROM {first} JOIN b USING (x) JOIN c USING (z)")
+        self.insert("INSERT INTO out SELECT c.z FROM a JOIN b USING (x) JOIN c USING (y)")
+        self.assertEqual(self.await_written("out", 1)[0][1], {"z": 3})
+
     def test_workers_of_one_name_need_the_same_statement(self):
         self.stream("t", [{"n": 1}, {"n": 2}])
         first, other = "INSERT INTO out SELECT n FROM t WHERE n = 1", "INSERT INTO out SELECT n FROM t WHERE n = 2"

@@ -24,27 +24,6 @@ class EmptyCells(SqlWorld):
         self.insert("INSERT INTO out SELECT id, amount * 2 AS twice FROM t WHERE length(amount) = 0")
         self.assertEqual(self.await_written("out", 1)[0][1], {"id": "2", "twice": None})
 
-    def test_a_new_query_leaves_no_empty_key_beside_null(self):
-        """An earlier result has empty text as its key, as those of release 0.4 have."""
-        self.load()
-        self.table("out", [('{"amount":""}', {"amount": "", "sum": None})])
-        query = "INSERT INTO out SELECT amount, sum(amount) FROM t GROUP BY amount"
-
-        def keys_after(count):
-            worker = self.insert(query)
-            keys = [key for key, _ in self.await_written("out", count)]
-            self.assertEqual(worker.stop(), 0)
-            self.ok("streams", "reset", "sql-out", "--yes")
-            return keys, worker.log()
-        self.fails(1, '{"amount":""}(?s:.*)pessoa topic delete out --yes', "sql", query)
-        self.assertEqual(len(self.written("out")), 1)
-        self.insert(query.replace("out", "another", 1))
-        self.await_written("another", 3)
-        self.ok("topic", "delete", "out", "--yes")
-        keys, said = keys_after(3)
-        self.assertEqual((set(keys), "earlier result" in said), ({'{"amount":"5"}', '{"amount":null}', '{"amount":"200"}'}, False))
-        self.assertIn("out has earlier results", keys_after(6)[1])
-
     def test_a_continuous_query_goes_by_its_statement(self):
         self.load()
         self.insert("INSERT INTO out SELECT *, amount IS NULL AS unknown, amount * 2 AS twice FROM t")

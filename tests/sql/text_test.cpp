@@ -56,3 +56,14 @@ TEST_CASE("sql text: an interval has amounts with units") {
   for (const char* text : {"", "5", "3000000000 months", "hour", "1 day ago", "999999999999 weeks"})
     CHECK_FALSE(parse_interval(text));
 }
+
+TEST_CASE("sql text: an interval is rounded to microseconds as in PostgreSQL") {
+  for (const auto& [text, micros] : {std::pair{"0.5 us", 0},
+                                     {"1.5 us", 1},
+                                     {"-2.5 us", -2},
+                                     {"0.0000009 s", 1},
+                                     {"0:00:00.0000009", 1},
+                                     {"0:00:00.0000025", 2},
+                                     {"0:00:00.9999999", 1'000'000}})
+    CHECK(parse_interval(text).value_or(interval_value{-1}).micros == micros);
+}

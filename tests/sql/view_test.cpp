@@ -38,10 +38,7 @@ std::shared_ptr<const plan> must_plan(const std::string& select, std::optional<i
 }
 
 operator_hooks quiet_hooks(spill_store* disk = nullptr) {
-  return {.on_failure = [](const row_failure&, int64_t) {},
-          .on_work = [] {},
-          .warn = [](const std::string&) {},
-          .disk = disk};
+  return {.on_failure = [](const row_failure&, int64_t) {}, .on_work = [] {}, .disk = disk};
 }
 
 // A scan shows the entries of its start, as LevelDB's does.

@@ -44,7 +44,8 @@ struct member_use {
   std::shared_ptr<member_use>
       parent; // see member_links.hpp; null in the root, which speaks for all that are linked
   const member_use* choice =
-      nullptr; // the same for the members of which any may have a name, as a union's branches
+      nullptr;              // the same for the members of which any may have a name, as a union's branches
+  bool is_in_using = false; // one member of its choice must exist, although each is a guess
   // -- of JSON that the statement builds ---
   member_uses copied;                                   // it has the parts of these
   std::vector<std::pair<path_step, member_uses>> parts; // or it has these members as its parts

@@ -513,6 +513,13 @@ expression compile_extreme(const syntax& node, expressions arguments, const expr
 
 expression compile_using(const syntax&, expressions arguments, const expression_compiler& compiler) {
   auto out = choice_among(arguments, compiler);
+  if (std::ranges::all_of(arguments, [](const expression& each) {
+        return each.members.size() == 1 && each.members.front()->choice == nullptr;
+      }))
+    for (const auto& each : arguments) {
+      each.members.front()->choice = arguments.front().members.front().get();
+      each.members.front()->is_in_using = true;
+    }
   out.evaluate = [arguments = std::move(arguments),
                   composites = composite_comparison::find(out, out, compiler),
                   by_type = typed_comparison::find(out, out, false, compiler.zone())](const row& in) {

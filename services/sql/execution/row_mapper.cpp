@@ -18,10 +18,6 @@ query_failure fail_result(const std::string& subject, const data_error& cause) {
           "behind an aggregate or a join of streams"};
 }
 
-std::string warn_of_null_using(const std::string& joined) {
-  return "nothing matches " + joined + " so far: a member of its USING is NULL in all earlier topics";
-}
-
 void row_mapper::place(size_t source, const source_row* at) {
   row_[source] = at != nullptr ? at->columns.data() : nullptr;
   origins_[source] = at != nullptr ? std::optional{at->origin} : std::nullopt;
@@ -58,9 +54,7 @@ void row_mapper::join_from(size_t source, const item_sink& add) {
   }
   const auto& joined = plan_.sources[source];
   bool has_match = false;
-  probed_ |= 1U << source;
   if (const auto key = join_key(joined.probe_keys, row_)) {
-    settled_ |= 1U << source;
     bool has_row = false;
     joined_[source - 1]->visit_matches(*key, [&](const source_row& candidate) {
       has_row = true;
@@ -85,16 +79,6 @@ void row_mapper::map_pair(const source_row& first, const source_row* second, con
   place(0, &first);
   place(1, second);
   naming_records([&] { join_from(2, add); });
-}
-
-std::vector<std::string> row_mapper::take_warnings(bool at_end) {
-  std::vector<std::string> out;
-  if (!at_end) return out;
-  for (size_t i = 0; i < plan_.sources.size(); ++i)
-    if (plan_.sources[i].guesses_probe && (probed_ & ~settled_ & 1U << i) != 0)
-      out.push_back(warn_of_null_using(plan_.sources[i].topic));
-  settled_ |= probed_;
-  return out;
 }
 
 } // namespace pessoa::sql

@@ -14,8 +14,6 @@ values make_item(const plan& of, const row& in);
 // For an error behind an aggregate or a join of streams, where no single record can be skipped.
 query_failure fail_result(const std::string& subject, const data_error& cause);
 
-std::string warn_of_null_using(const std::string& joined);
-
 class row_mapper {
 public:
   using item_sink = std::function<void(values)>;
@@ -34,9 +32,6 @@ public:
   [[nodiscard]] bool matches(const source_row& first, const source_row& second);
   void map_pair(const source_row& first, const source_row* second, const item_sink& add);
 
-  // Once, with `at_end`, if USING has found no member.
-  std::vector<std::string> take_warnings(bool at_end);
-
 private:
   void join_from(size_t source, const item_sink& add);
   void place(size_t source, const source_row* at);
@@ -48,8 +43,6 @@ private:
   row row_{};
   std::array<std::optional<record_origin>, sources_max> origins_;
   std::optional<size_t> unmatched_source_;
-  uint32_t probed_ = 0,
-           settled_ = 0; // a bit for each source; settled by a key that is not NULL, or by a warning
 };
 
 } // namespace pessoa::sql

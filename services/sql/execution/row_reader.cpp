@@ -230,7 +230,7 @@ bool row_reader::is_absence_expected(size_t slot) const {
     const bool encloses = std::ranges::mismatch(other.path, absent.path).in1 == other.path.end();
     if (found_[i] ? are_similar(other.path, absent.path) : encloses && other.is_tested_for_null) return true;
   }
-  return absent.is_guess;
+  return absent.is_guess && !absent.use.is_in_using;
 }
 
 // An array may be shorter, and coalesce tests for NULL.

@@ -79,6 +79,17 @@ void row_table::settle() {
   }
 }
 
+void row_table::drop_before(const std::map<int32_t, int64_t>& starts) {
+  if (std::exchange(starts_, starts) == starts) return;
+  std::erase_if(entries_, [this](const entries::value_type& each) {
+    const auto& held = each.second;
+    if (held.origin.offset >= starts_[held.origin.partition]) return false;
+    index_.erase(held.indexed);
+    memory_.shrink(held.memory);
+    return true;
+  });
+}
+
 void row_table::decode(const entry& from, source_row& out) {
   std::string_view bytes = from.bytes;
   take_values(bytes, out.columns);

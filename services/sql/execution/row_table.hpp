@@ -27,6 +27,8 @@ public:
   void apply(const client::received& record);
   // For a moment at which all partitions are read to their ends: reports the bad records, and forgets deleted keys.
   void settle();
+  // Forgets the rows below the first offsets of their partitions. Requires: it is settled.
+  void drop_before(const std::map<int32_t, int64_t>& starts);
 
   void visit_matches(const std::string& join_key, const std::function<void(const source_row&)>& visit) const;
   // Whether a row with that key fails the source's own conditions.
@@ -61,6 +63,7 @@ private:
   entries entries_;
   index index_;
   std::deque<entries::iterator> unsettled_;
+  std::map<int32_t, int64_t> starts_; // as of the last drop
   source_row scratch_;
   std::string buffer_;
 };

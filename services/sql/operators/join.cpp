@@ -1,7 +1,6 @@
 #include "services/sql/operators/join.hpp"
 
 #include "schema/base/assert.hpp"
-#include "services/sql/execution/row_mapper.hpp"
 #include "services/sql/operators/row_index.hpp"
 #include "services/sql/values/comparison.hpp"
 #include "services/sql/values/value_codec.hpp"
@@ -168,8 +167,6 @@ public:
       probe();
     }
     if (keeps(right_side)) emit_unmatched_right();
-    if (plan_.guessed_topic && has_probed_ && !has_had_key_)
-      state_.hooks.warn(warn_of_null_using(*plan_.guessed_topic));
     waiting_ = {};
     waiting_memory_.clear();
     right_.clear();
@@ -229,8 +226,6 @@ private:
   void probe() {
     const auto has_key = find_key(left_side);
     if (!has_key) return;
-    has_probed_ = true;
-    has_had_key_ = has_had_key_ || *has_key;
     match_count partners;
     for (const auto slot : *has_key ? find_candidates() : std::span<const uint32_t>{}) {
       auto& partner = right_[slot];
@@ -266,7 +261,7 @@ private:
   memory_budget::account& waiting_memory_ = open_account(left_side);
   std::deque<std::string> waiting_;
   int64_t time_ = 0;
-  bool is_right_complete_ = false, has_probed_ = false, has_had_key_ = false;
+  bool is_right_complete_ = false;
 };
 
 } // namespace

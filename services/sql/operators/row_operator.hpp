@@ -29,7 +29,6 @@ class row_table;
 struct operator_hooks {
   std::function<void(const row_failure&, int64_t weight)> on_failure; // the row is left out if it returns
   std::function<void()> on_work;                                      // between small pieces of work
-  std::function<void(const std::string&)> warn;
   part_decoder decode = {};
   spill_store* disk = nullptr; // for a view's state beyond its share of the memory
   // -- of a query that ends ---

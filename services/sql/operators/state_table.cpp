@@ -91,11 +91,20 @@ bool state_store::is_purge_due() const { return dead_bytes_ > std::max(kept_byte
 void state_store::purge() {
   if (disk_ == nullptr) return;
   kept_bytes_ = dead_bytes_ = 0;
+  on_disk_.clear();
   disk_->rewrite([this](std::string_view key, std::string_view value) {
-    const bool is_live = tables_.contains(take_integer(key));
-    kept_bytes_ += is_live ? key.size() + value.size() : 0;
-    return is_live;
+    auto rest = key;
+    if (!tables_.contains(take_integer(rest))) return false;
+    take_view(rest);
+    note_on_disk(key, rest);
+    kept_bytes_ += key.size() + value.size();
+    return true;
   });
+}
+
+void state_store::note_on_disk(std::string_view key, std::string_view item) {
+  on_disk_.add(key);
+  if (!item.empty()) on_disk_.add(key.substr(0, key.size() - item.size()));
 }
 
 // -- a table ---
@@ -159,7 +168,9 @@ std::string_view state_table::disk_key(std::string_view group, std::string_view 
 
 std::optional<std::string_view> state_table::find(std::string_view group, std::string_view item) {
   using found = std::optional<std::string_view>;
-  if (!groups_) return store_.disk_->get(disk_key(group, item), value_) ? found{value_} : std::nullopt;
+  if (!groups_)
+    return store_.on_disk_.may_have(disk_key(group, item)) && store_.disk_->get(key_, value_) ? found{value_}
+                                                                                              : std::nullopt;
   const auto at = groups_->find(group);
   if (at == groups_->end()) return std::nullopt;
   const auto& items = at->second;
@@ -171,6 +182,7 @@ std::optional<std::string_view> state_table::find(std::string_view group, std::s
 void state_table::put(std::string_view group, std::string_view item, std::string_view value) {
   if (!groups_) {
     store_.disk_->put(disk_key(group, item), value);
+    store_.note_on_disk(key_, item);
     disk_bytes_ += key_.size() + value.size();
     return;
   }
@@ -202,7 +214,10 @@ void state_table::put(std::string_view group, std::string_view item, std::string
 
 void state_table::erase(std::string_view group, std::string_view item) {
   PESSOA_ASSERT(scans_ == 0, scans_);
-  if (!groups_) return store_.disk_->erase(disk_key(group, item));
+  if (!groups_) {
+    if (store_.on_disk_.may_have(disk_key(group, item))) store_.disk_->erase(key_);
+    return;
+  }
   const auto former = find(group, item);
   if (!former) return;
   const auto at = groups_->find(group);
@@ -235,6 +250,7 @@ void state_table::scan(std::string_view group, std::string_view from, const item
   }
   const std::string first{disk_key(group, from)};
   const auto prefix = std::string_view{first}.substr(0, first.size() - from.size());
+  if (!store_.on_disk_.may_have(prefix)) return;
   store_.disk_->scan(first, [&](std::string_view key, std::string_view value) {
     return key.starts_with(prefix) && visit(key.substr(prefix.size()), value);
   });

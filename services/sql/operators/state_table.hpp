@@ -4,6 +4,7 @@
 #pragma once
 
 #include "services/sql/execution/memory_budget.hpp"
+#include "services/sql/operators/key_filter.hpp"
 
 #include <functional>
 #include <map>
@@ -40,7 +41,8 @@ class state_table;
 class state_store {
 public:
   // `disk` may be null; otherwise the tables in memory take about `bytes_max`. It outlives this, and this its tables.
-  state_store(spill_store* disk, size_t bytes_max) : disk_(disk), bytes_max_(bytes_max) {}
+  state_store(spill_store* disk, size_t bytes_max)
+      : disk_(disk), bytes_max_(bytes_max), on_disk_(bytes_max / 8) {}
   state_store(const state_store&) = delete;
   state_store& operator=(const state_store&) = delete;
 
@@ -54,9 +56,11 @@ public:
 private:
   friend class state_table;
   void make_room();
+  void note_on_disk(std::string_view key, std::string_view item);
 
   spill_store* disk_;
   size_t bytes_max_, bytes_ = 0;
+  key_filter on_disk_; // the keys of entries and of their groups, so that a new one costs no search there
   size_t kept_bytes_ = 0, dead_bytes_ = 0; // by the last purge; of the tables that were cleared since
   int64_t next_id_ = 0;
   std::map<int64_t, state_table*> tables_; // by id

@@ -92,7 +92,6 @@ private:
     auto keys = compile_keys(key, probe, compiler_);
     source.keys.push_back(std::move(keys.first));
     source.probe_keys.push_back(std::move(keys.second));
-    source.guesses_probe = source.guesses_probe || probe.is_operation("using");
     source.key_text += " " + to_text(probe) + " = " + to_text(key);
   }
 

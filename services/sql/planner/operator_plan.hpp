@@ -67,7 +67,6 @@ struct join_plan {
   std::optional<size_t> subquery = {};             // its right input has outer_rows
   std::optional<stream_join_plan> time_bound = {}; // only in a query that ends
   std::array<std::string, 2> names = {};           // of its inputs, for messages
-  std::optional<std::string> guessed_topic = {};   // USING looks for its member in several earlier sources
 };
 
 struct aggregate_plan {

@@ -95,7 +95,6 @@ struct source_plan {
   expressions keys = {}, probe_keys = {}; // equal in pairs; the latter are of earlier sources
   expressions condition = {};             // has the equalities too
   std::string key_text = {};              // of the equalities
-  bool guesses_probe = false;             // USING looks for its member in several earlier sources
 
   [[nodiscard]] std::optional<size_t> slot_of(const field& wanted) const {
     for (size_t slot = 0; slot < fields.size(); ++slot)

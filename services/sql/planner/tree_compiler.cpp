@@ -235,7 +235,7 @@ private:
     if (!plan_.ends || node.join == join_kind::full) out.time_bound.reset();
     for (const auto& each : conditions) {
       const auto first = find_key_operand(each, left, right);
-      if (!first || !add_key(out, each, *first, source_of(node.inputs.back())))
+      if (!first || !add_key(out, each, *first))
         out.conditions.push_back(compiler_.compile_as(each, type::boolean));
     }
     if (plan_.takes_records) index_table(node);
@@ -262,7 +262,7 @@ private:
   }
 
   // Returns whether equal keys prove the condition. Those of members are coarser than their equality.
-  bool add_key(join_plan& to, const syntax& condition, size_t left_operand, const source_plan* right_source) {
+  bool add_key(join_plan& to, const syntax& condition, size_t left_operand) {
     const auto &left = condition.arguments[left_operand], &right = condition.arguments[1 - left_operand];
     if (condition.is_operation(planned_operation::identical)) {
       to.keys[0].push_back({scope_.compile_any(left), true});
@@ -273,7 +273,6 @@ private:
     const bool is_proof = is_typed(keys.first.of) && keys.first.of != type::text;
     to.keys[0].push_back({std::move(keys.second)});
     to.keys[1].push_back({std::move(keys.first)});
-    if (left.is_operation("using") && right_source != nullptr) to.guessed_topic = right_source->topic;
     return is_proof;
   }
 

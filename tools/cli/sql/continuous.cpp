@@ -291,6 +291,27 @@ private:
   bool has_named_idleness_ = false;
 };
 
+// A state that begins empty must have all input before it, and no earlier results beside it.
+client::result<void> prepare_state(const client::cluster& cluster, const sql::plan& plan,
+                                   const std::string& target, const continuous_options& options,
+                                   program::console& term) {
+  const auto earlier = recall_types(cluster, target, options);
+  if (!earlier)
+    return plan.grouping && plan.writes_table()
+               ? delete_earlier_results(cluster, application_of(options, target), target, term)
+               : client::result<void>{};
+  const auto& names = options.earlier.names;
+  const bool adds_state = (plan.grouping && !names.contains(query::totals_name))
+                          || (plan.stream_join && !names.contains(query::matches_name));
+  if (!adds_state || !earlier->has_committed()) return {};
+  return sql::query_failure{ec::invalid_config,
+                            joined(application_of(options, target), " has run without this ",
+                                   plan.grouping ? "aggregate" : "join",
+                                   ", which would leave out the records that it has read"),
+                            "insert into another topic; or start over with: " + earlier->reset_commands}
+      .why;
+}
+
 bool has_changed_description(const client::cluster& cluster, const query::planned_query& query) {
   return std::ranges::any_of(query.topics, [&cluster](const client::topic_info& before) {
     const auto now = cluster.topic(before.name);
@@ -435,9 +456,9 @@ int run_continuous(const client::cluster& cluster, const query::planned_query& q
                       "pessoa sql");
   for (const auto& each : query.plan->warnings)
     term.warn(each);
-  if (target && options.is_new())
-    if (const auto checked = check_earlier_results(cluster, *query.plan, *target, schemas, term); !checked)
-      return program::fail_at_runtime(term, checked.error());
+  if (target)
+    if (const auto prepared = prepare_state(cluster, *query.plan, *target, options, term); !prepared)
+      return program::fail_at_runtime(term, report_failed_start(cluster, target, options, prepared.error()));
   const auto ended = run_with_current_plans(cluster, query, schemas, target, options, plan_again, term);
   return ended ? program::exit_ok : program::fail_at_runtime(term, ended.error());
 }

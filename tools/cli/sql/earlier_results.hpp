@@ -1,14 +1,14 @@
-// Checks the table into which a new grouping query writes, as after a reset: no result replaces a row with another key.
+// The table into which a new aggregate of a stream writes, as after a reset. No result replaces a row with another key.
 #pragma once
 
+#include "services/program/console.hpp"
 #include "services/query/query.hpp"
-#include "services/schemas/record_schemas.hpp"
 
 namespace pessoa::cli {
 
-// Warns if the table has rows. Error: invalid_config, if one has empty text in a key that the plan writes as null.
-client::result<void> check_earlier_results(const client::cluster& cluster, const sql::plan& plan,
-                                           const std::string& target, const schemas::record_schemas& schemas,
-                                           program::console& term);
+// Deletes the rows that the application has written before its reset. It leaves the table alone if another application is
+// writing it. Error: invalid_config, if the rows may be those of somebody else.
+client::result<void> delete_earlier_results(const client::cluster& cluster, const std::string& application,
+                                            const std::string& target, program::console& term);
 
 } // namespace pessoa::cli
