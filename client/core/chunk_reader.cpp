@@ -56,8 +56,8 @@ result<void> chunk_reader::open_next() {
 result<void> chunk_reader::read(size_t max, std::vector<received>& out,
                                 std::vector<std::shared_ptr<const void>>& owners) {
   size_t count = 0;
-  auto own = [&](std::shared_ptr<const void> owner) {
-    if (owners.empty() || owners.back() != owner) owners.push_back(std::move(owner));
+  auto own = [&](const auto& owner) {
+    if (owners.empty() || owners.back() != owner) owners.emplace_back(owner);
   };
   own(chunk_);
   while (count < max && !done()) {
@@ -78,7 +78,7 @@ result<void> chunk_reader::read(size_t max, std::vector<received>& out,
     }
     auto& entry = **next;
     if (entry.at.value() < position_) continue; // the batch begins before the place that was asked for
-    received r;
+    auto& r = out.emplace_back();
     r.topic = chunk_->at.topic;
     r.partition = chunk_->at.partition;
     r.offset = entry.at.value();
@@ -87,7 +87,6 @@ result<void> chunk_reader::read(size_t max, std::vector<received>& out,
     r.value = view_of(entry.record.value);
     for (auto& h : entry.record.headers)
       r.headers.push_back({h.key, view_of(h.value)});
-    out.push_back(std::move(r));
     own(batch_);
     position_ = entry.at.value() + 1;
     ++count;

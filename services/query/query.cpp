@@ -119,13 +119,14 @@ private:
     source_ = source;
     PESSOA_TRY(const auto reader, supply_.open(source));
     auto& scan = query_.scan(source);
-    const parsed_visitor add = [this, &scan](const client::received& record, auto members) {
+    const std::function<bool()> goes_on = [this] {
+      check();
+      return true;
+    };
+    const parsed_visitor add = [this, &scan, &goes_on](const client::received& record, auto members) {
       if (!scan.wants_records()) return;
       ++summary_.records;
-      decoding_.await(record, [this] {
-        check();
-        return true;
-      });
+      decoding_.await(record, goes_on);
       scan.reader().take_members(members);
       scan.add(record);
       step();

@@ -39,6 +39,7 @@ pessoa_library(pessoa_sql
     operators/join.cpp
     operators/key_index.cpp
     operators/lookup.cpp
+    operators/packed_items.cpp
     operators/row_index.cpp
     operators/row_operator.cpp
     operators/scan.cpp
@@ -107,3 +108,6 @@ pessoa_library(pessoa_sql
     planner/json_nulls.cpp
   LINK pessoa_types_columns pessoa_types_forms pessoa_types_zones pessoa_client
   PRIVATE_LINK pessoa_types_md5 pessoa_pg_query pessoa_re2 Boost::headers fmt::fmt PkgConfig::simdjson)
+# simdjson's iterators are fast only if they are inlined, and without their assertions.
+set_source_files_properties(evaluator/quick_json.cpp PROPERTIES
+  COMPILE_OPTIONS -O3 COMPILE_DEFINITIONS NDEBUG SKIP_UNITY_BUILD_INCLUSION ON SKIP_PRECOMPILE_HEADERS ON)

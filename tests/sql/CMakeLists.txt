@@ -1,4 +1,4 @@
-pessoa_test(sql SOURCES text_test.cpp retraction_test.cpp view_test.cpp quick_json_test.cpp LINK pessoa_query)
+pessoa_test(sql SOURCES text_test.cpp retraction_test.cpp view_test.cpp quick_json_test.cpp packed_items_test.cpp LINK pessoa_query)
 
 # The files of cases, which need no node.
 set(runner runner/case_file.cpp runner/expectation.cpp runner/main.cpp runner/memory_topics.cpp runner/outcome.cpp)

@@ -18,6 +18,8 @@ struct accumulator {
   size_t seen_bytes = 0;      // also of the next
   std::vector<std::pair<std::string, int64_t>> inputs =
       {}; // with their counts, of one that keeps all; never stored either
+
+  [[nodiscard]] size_t heap_bytes() const { return sql::heap_bytes(total) + seen_bytes; }
 };
 
 // Any input that is not NULL. Only the planner can spell its name.

@@ -12,6 +12,16 @@ namespace pessoa::sql {
 
 namespace {
 
+struct column_reader {
+  size_t source, slot;
+
+  [[nodiscard]] const value& in_place(const row& in) const {
+    static const value null;
+    return in[source] != nullptr ? in[source][slot] : null;
+  }
+  value operator()(const row& in) const { return in_place(in); }
+};
+
 // An error in a constant is the statement's, and would otherwise make every record bad.
 expression folded(expression of, bool is_unreachable = false) {
   if (!of.is_constant) return of;
@@ -95,9 +105,8 @@ expression make_constant(type of, value constant) {
 
 expression make_column(type of, size_t source, size_t slot, std::string label, member_uses members,
                        std::shared_ptr<const types::data_type> described) {
-  auto read = [source, slot](const row& in) { return in[source] != nullptr ? in[source][slot] : value{}; };
   return {.of = of,
-          .evaluate = read,
+          .evaluate = column_reader{source, slot},
           .label = std::move(label),
           .members = std::move(members),
           .described = std::move(described)};
@@ -188,9 +197,12 @@ expression expression_compiler::coerce(expression from, type to) const {
   // A constant has the day that it spells, whatever its offset.
   if (from.of == type::literal && to == type::date)
     from.evaluate = make_constant(type::literal, spelt_day(to_text(from.evaluate({})))).evaluate;
-  auto evaluate = [read = std::move(from.evaluate), to_type = converter{from, to, zone_}](const row& in) {
-    return to_type(read(in));
-  };
+  const converter to_type{from, to, zone_};
+  std::function<value(const row&)> evaluate;
+  if (const auto* column = from.evaluate.target<column_reader>())
+    evaluate = [read = *column, to_type](const row& in) { return to_type(read.in_place(in)); };
+  else
+    evaluate = [read = std::move(from.evaluate), to_type](const row& in) { return to_type(read(in)); };
   return folded({to, std::move(evaluate), from.is_constant, from.position, std::move(from.label)});
 }
 

@@ -9,6 +9,7 @@ namespace pessoa::sql {
 namespace json = simdjson::ondemand;
 
 // It visits every value, because simdjson checks none that it skips. A null node: nothing is wanted there.
+// The functions that take a json::value are inlined, so that it stays in registers.
 struct quick_json::walk {
   using node = json_paths::node;
   // The parser keeps seven times the longest text.
@@ -28,7 +29,7 @@ struct quick_json::walk {
     return true;
   }
 
-  bool visit_members(json::object object, const node* at, size_t depth) {
+  [[gnu::noinline]] bool visit_members(json::object object, const node* at, size_t depth) {
     for (auto each : object) {
       if (each.error() != simdjson::SUCCESS) return false;
       auto& member = each.value_unsafe();
@@ -40,7 +41,7 @@ struct quick_json::walk {
     return true;
   }
 
-  bool visit_elements(json::array array, const node* at, size_t depth) {
+  [[gnu::noinline]] bool visit_elements(json::array array, const node* at, size_t depth) {
     int32_t index = 0;
     for (auto each : array)
       if (each.error() != simdjson::SUCCESS
@@ -88,7 +89,7 @@ struct quick_json::walk {
     }
   }
 
-  bool visit_tree(json::value& part, const char* begin, const node* at, size_t depth) {
+  [[gnu::always_inline]] bool visit_tree(json::value& part, const char* begin, const node* at, size_t depth) {
     json::object object;
     json::array array;
     const char* next = nullptr;

@@ -64,6 +64,7 @@ bool compares_otherwise(const member_use& use, const std::string& text, const st
 form_doubt doubt_form(const member_use& use, const std::string& text) {
   using enum form_doubt::kind;
   form_doubt out;
+  if (!use.is_ordered && !text.empty() && text.front() > '9') return out;
   const auto raise = [&out](form_doubt::kind of, const std::string* constant) {
     if (of > out.of) out = {of, constant};
   };

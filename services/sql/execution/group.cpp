@@ -142,7 +142,7 @@ std::string group::describe(const grouping_plan& of, window_bounds window) const
 size_t group::heap_bytes() const {
   auto bytes = sql::heap_bytes(keys) + totals.capacity() * sizeof(accumulator);
   for (const auto& each : totals)
-    bytes += sql::heap_bytes(each.total) + each.seen_bytes;
+    bytes += each.heap_bytes();
   return bytes;
 }
 

@@ -12,6 +12,7 @@ public:
   // `source` outlives it.
   explicit part_values(const source_plan& source);
 
+  [[nodiscard]] bool any() const { return !slots_.empty(); }
   // Gives each such field its first value in `columns`, which have the other fields, and marks it in `found`. A value that does
   // not fit its description comes first. JSON that is invalid has no parts. Unless it
   // `wants_all`, a field that only the rule for empty text concerns stays NULL in a record without such text.

@@ -148,7 +148,8 @@ row_reader::row_reader(const plan& of, size_t source, part_decoder decode, conte
 
 void row_reader::read_columns(const client::received& record, source_row& out, bool wants_all_parts) {
   out.origin = {record.partition, record.offset};
-  out.columns.assign(source_.fields.size(), value{});
+  out.columns.clear();
+  out.columns.resize(source_.fields.size());
   record_parts parts{record.key, record.value};
   if (decode_ && uses_key_ && parts.key) parts.key = decode_(true, *parts.key);
   if (decode_ && uses_value_) parts.value = decode_(false, *parts.value);
@@ -182,10 +183,11 @@ bool row_reader::read(const client::received& record, source_row& out) {
     spellings_.respell(columns);
   };
   judge(out.columns);
-  parts_.for_each_further_row([&](values& columns) {
-    empty_cells_.replace(columns);
-    judge(columns);
-  });
+  if (parts_.any())
+    parts_.for_each_further_row([&](values& columns) {
+      empty_cells_.replace(columns);
+      judge(columns);
+    });
   if (!all_hold(source_.filter, alone(out))) return false;
   if (refuses_repeats_) refuse_repeated_row(record, source_);
   return true;

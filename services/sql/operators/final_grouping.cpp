@@ -27,14 +27,17 @@ protected:
     auto& [keys, totals] = to.totals;
     if (totals.empty()) totals.resize(plan_.totals.size());
     if (keys.empty()) keys = keys_;
+    auto bytes = to.memory > 0 ? to.memory : entry_bytes + to.totals.heap_bytes();
     try {
-      for (size_t i = 0; i < inputs_of_totals_.size(); ++i)
+      for (size_t i = 0; i < inputs_of_totals_.size(); ++i) {
+        bytes -= totals[i].heap_bytes();
         plan_.totals[i].of.add(totals[i], inputs_of_totals_[i]);
+        bytes += totals[i].heap_bytes();
+      }
     } catch (const data_error& e) {
       throw fail_result("a group", e);
     }
-    const auto bytes = entry_bytes + to.totals.heap_bytes();
-    memory_.resize(std::exchange(to.memory, bytes), bytes);
+    if (bytes != to.memory) memory_.resize(std::exchange(to.memory, bytes), bytes);
   }
 
   // Returns whether further ones are wanted.
@@ -118,6 +121,7 @@ private:
       absorb(session, std::move(at->second));
     append_ordered(buffer_.assign(key), session.window.end_ms);
     auto& [stored_key, stored] = *sessions_.emplace(buffer_, std::move(session)).first;
+    memory_.shrink(std::exchange(stored.memory, 0)); // so that it is measured anew
     add_row(stored, tree_node_bytes + sizeof(std::string) + sizeof stored + heap_bytes(stored_key));
   }
 

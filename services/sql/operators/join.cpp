@@ -205,61 +205,62 @@ private:
     row_.clear();
     if (plan_.time_bound) append_ordered(row_, time_);
     state_.save(columns_of(right_side), row_);
-    right_.add(key_, row_);
+    if (gives_pairs()) return right_.add(key_, row_);
+    // A mark needs only one of the rows that differ in nothing but the places of their records.
+    likeness_.clear();
+    for (const auto column : columns_of(right_side))
+      if (!std::ranges::contains(context_of(right_side).records, column))
+        append_value(likeness_, state_.columns[column]);
+    right_.add_unless_alike(key_, row_, likeness_);
   }
 
-  std::span<const uint32_t> find_candidates() {
-    const auto slots = right_.find(key_);
-    if (!plan_.time_bound) return slots;
+  std::span<row_index::entry> find_candidates() {
+    const auto rows = right_.find(key_);
+    if (!plan_.time_bound) return rows;
     std::string first, last;
     append_ordered(first, time_ + plan_.time_bound->lower);
     append_ordered(last, time_ + plan_.time_bound->upper);
-    const auto time_of = [this](uint32_t slot) { return right_.row(slot).substr(0, time_bytes); };
-    return {std::ranges::lower_bound(slots, std::string_view{first}, {}, time_of),
-            std::ranges::upper_bound(slots, std::string_view{last}, {}, time_of)};
+    const auto time_of = [](const row_index::entry& each) {
+      return std::string_view{each.row}.substr(0, time_bytes);
+    };
+    return {std::ranges::lower_bound(rows, std::string_view{first}, {}, time_of),
+            std::ranges::upper_bound(rows, std::string_view{last}, {}, time_of)};
   }
 
-  void load_right(uint32_t slot) {
-    state_.load(columns_of(right_side), right_.row(slot).substr(plan_.time_bound ? time_bytes : 0));
+  void load_right(std::string_view row) {
+    state_.load(columns_of(right_side), row.substr(plan_.time_bound ? time_bytes : 0));
   }
 
   void probe() {
     const auto has_key = find_key(left_side);
     if (!has_key) return;
     match_count partners;
-    for (const auto slot : *has_key ? find_candidates() : std::span<const uint32_t>{}) {
-      auto& partner = right_[slot];
-      load_right(slot);
+    for (auto& partner : *has_key ? find_candidates() : std::span<row_index::entry>{}) {
+      load_right(partner.row);
       const auto pair = test_pair(1);
       partners.add(pair, 1);
       partner.partners.add(pair, 1);
-      if (pair.matches > 0 && (!gives_pairs() || !repeat(partner.weight, [this] { out_->push(1); }))) break;
+      if (pair.matches > 0 && gives_pairs()) out_->push(1);
+      if (pair.matches > 0 && (!gives_pairs() || !out_->wants_rows())) break;
     }
     if (keeps(left_side)) emit_single(left_side, standing_of(partners), 1);
   }
 
-  // False if no further rows are wanted.
-  template <class Emit>
-  bool repeat(int64_t count, const Emit& emit) {
-    for (; count > 0; --count) {
-      emit();
-      if (!out_->wants_rows()) return false;
-      if (count > 1) state_.hooks.on_work();
-    }
-    return true;
-  }
-
   void emit_unmatched_right() {
-    for (uint32_t slot = 0; slot < right_.slot_count() && out_->wants_rows(); ++slot) {
-      if (standing_of(right_[slot].partners) != standing::alone) continue;
-      load_right(slot);
-      repeat(right_[slot].weight, [this] { emit_single(right_side, standing::alone, 1); });
-    }
+    right_.for_each([this](const row_index::entry& each) {
+      if (!out_->wants_rows()) return false;
+      if (standing_of(each.partners) != standing::alone) return true;
+      state_.hooks.on_work();
+      load_right(each.row);
+      emit_single(right_side, standing::alone, 1);
+      return true;
+    });
   }
 
   row_index right_{open_account(right_side)};
   memory_budget::account& waiting_memory_ = open_account(left_side);
   std::deque<std::string> waiting_;
+  std::string likeness_;
   int64_t time_ = 0;
   bool is_right_complete_ = false;
 };

@@ -2,15 +2,63 @@
 
 #include "schema/base/assert.hpp"
 
-#include <boost/unordered/unordered_flat_map.hpp>
+#include <boost/unordered/unordered_flat_set.hpp>
 
 #include <algorithm>
+#include <array>
+#include <bit>
 #include <numeric>
 
 namespace pessoa::sql {
 
-struct key_index::table : boost::unordered_flat_map<std::string_view, uint32_t, std::hash<std::string_view>> {
+namespace {
+
+// A short key itself, behind its size. Of a long one, its hash. So the table seldom has to look at the keys.
+struct key_tag {
+  static constexpr char long_key = -1;
+
+  explicit key_tag(std::string_view key) {
+    const bool fits = key.size() < bytes.size();
+    bytes[0] = fits ? static_cast<char>(key.size()) : long_key;
+    if (fits)
+      key.copy(&bytes[1], key.size());
+    else
+      std::ranges::copy(std::bit_cast<std::array<char, sizeof(size_t)>>(std::hash<std::string_view>{}(key)),
+                        &bytes[1]);
+  }
+
+  std::array<char, 20> bytes{};
 };
+
+struct stored_key {
+  key_tag tag;
+  uint32_t slot;
+};
+
+struct wanted_key {
+  key_tag tag;
+  std::string_view key;
+  const std::deque<std::string>& keys;
+};
+
+struct tag_hash {
+  using is_transparent = void;
+  size_t operator()(const auto& of) const {
+    return std::hash<std::string_view>{}({of.tag.bytes.data(), of.tag.bytes.size()});
+  }
+};
+
+struct same_key {
+  using is_transparent = void;
+  bool operator()(const stored_key& a, const stored_key& b) const { return a.slot == b.slot; }
+  bool operator()(const wanted_key& a, const stored_key& b) const {
+    return a.tag.bytes == b.tag.bytes && (a.tag.bytes[0] != key_tag::long_key || a.keys[b.slot] == a.key);
+  }
+};
+
+} // namespace
+
+struct key_index::table : boost::unordered_flat_set<stored_key, tag_hash, same_key> {};
 
 key_index::key_index() : table_(std::make_unique<table>()) {}
 key_index::key_index(key_index&&) noexcept = default;
@@ -21,13 +69,13 @@ std::pair<uint32_t, bool> key_index::insert(std::string_view key) {
   if (const auto known = find(key)) return {*known, false};
   PESSOA_ASSERT(keys_.size() < UINT32_MAX);
   const auto slot = slot_count();
-  table_->emplace(keys_.emplace_back(key), slot);
+  table_->insert({key_tag{keys_.emplace_back(key)}, slot});
   return {slot, true};
 }
 
 std::optional<uint32_t> key_index::find(std::string_view key) const {
-  const auto found = table_->find(key);
-  return found != table_->end() ? std::optional{found->second} : std::nullopt;
+  const auto found = table_->find(wanted_key{key_tag{key}, key, keys_});
+  return found != table_->end() ? std::optional{found->slot} : std::nullopt;
 }
 
 std::vector<uint32_t> key_index::sorted_slots() const {

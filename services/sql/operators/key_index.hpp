@@ -33,7 +33,7 @@ public:
 
 private:
   struct table;
-  std::unique_ptr<table> table_; // borrows from the keys
+  std::unique_ptr<table> table_;
   std::deque<std::string> keys_;
 };
 

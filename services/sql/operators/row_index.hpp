@@ -1,8 +1,10 @@
-// The stored side of a join in a query that ends: rows with their weights, by key.
+// The stored side of a join in a query that ends: rows by key.
 #pragma once
 
 #include "services/sql/execution/memory_budget.hpp"
 #include "services/sql/operators/key_index.hpp"
+
+#include <boost/container/small_vector.hpp>
 
 #include <span>
 
@@ -21,24 +23,20 @@ struct match_count {
 class row_index {
 public:
   struct entry {
-    int64_t weight = 0;
+    std::string row;
     match_count partners = {};
-    uint32_t key_bytes = 0;
   };
 
   // `memory` outlives it.
   explicit row_index(memory_budget::account& memory) : memory_(memory) {}
 
   void add(std::string_view key, std::string_view row);
-  // The slots of the rows with that key. They stay valid until the index changes.
-  [[nodiscard]] std::span<const uint32_t> find(std::string_view key);
-
-  entry& operator[](uint32_t slot) { return rows_[slot]; }
-  [[nodiscard]] std::string_view row(uint32_t slot) {
-    return std::string_view{rows_.key(slot)}.substr(rows_[slot].key_bytes);
-  }
-  // All slots are below it.
-  [[nodiscard]] uint32_t slot_count() const { return rows_.keys().slot_count(); }
+  // Adds nothing if it has had a row with that key and that `likeness`.
+  void add_unless_alike(std::string_view key, std::string_view row, std::string_view likeness);
+  // They stay valid until the index changes.
+  [[nodiscard]] std::span<entry> find(std::string_view key);
+  // Until `visit` returns false.
+  void for_each(const std::function<bool(const entry&)>& visit);
 
   // Orders the rows of each key by their first bytes.
   void sort_by_prefix(size_t bytes);
@@ -46,8 +44,8 @@ public:
 
 private:
   memory_budget::account& memory_;
-  keyed_values<entry> rows_; // by key and row
-  keyed_values<std::vector<uint32_t>> keys_;
+  keyed_values<boost::container::small_vector<entry, 1>> rows_; // most keys have one
+  key_index alike_;
   std::string buffer_;
 };
 

@@ -1,8 +1,10 @@
 #include "services/sql/operators/row_operator.hpp"
 
 #include "schema/base/assert.hpp"
+#include "schema/base/bytes.hpp"
 #include "schema/base/text.hpp"
 #include "schema/base/utf8.hpp"
+#include "schema/base/varint.hpp"
 #include "services/sql/values/comparison.hpp"
 #include "services/sql/values/value_codec.hpp"
 
@@ -25,10 +27,11 @@ void run_state::clear(std::span<const size_t> wanted) {
 }
 
 void run_state::place_record(size_t source, record_origin origin) {
-  auto& bytes = columns[source].emplace<std::string>();
-  append_integer(bytes, static_cast<int64_t>(source));
-  append_integer(bytes, origin.partition);
-  append_integer(bytes, origin.offset);
+  std::array<uint8_t, 3 * varlong_bytes_max> bytes{};
+  auto* end = bytes.data();
+  for (const auto each : {static_cast<int64_t>(source), int64_t{origin.partition}, origin.offset})
+    end = write_varlong(end, each);
+  columns[source].emplace<std::string>(as_text(byte_view{bytes.data(), end}));
 }
 
 void run_state::evaluate_keys(const std::vector<key_plan>& keys, std::string& out, values* cells) const {

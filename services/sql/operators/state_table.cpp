@@ -1,6 +1,7 @@
 #include "services/sql/operators/state_table.hpp"
 
 #include "schema/base/assert.hpp"
+#include "services/sql/operators/packed_items.hpp"
 #include "services/sql/values/value_codec.hpp"
 
 #include <boost/unordered/unordered_flat_map.hpp>
@@ -12,25 +13,6 @@ namespace pessoa::sql {
 
 namespace detail {
 
-using ordered_items = std::map<std::string, std::string, std::less<>>;
-
-// Most groups have one item, which then needs no tree.
-struct item_group {
-  std::string only = {}; // the item and its value
-  size_t item_bytes = 0;
-  std::unique_ptr<ordered_items> several = {};
-
-  [[nodiscard]] std::string_view item() const { return std::string_view{only}.substr(0, item_bytes); }
-  [[nodiscard]] std::string_view value() const { return std::string_view{only}.substr(item_bytes); }
-
-  void scan(std::string_view from, const state_table::item_visitor& visit) const {
-    if (!several && item() >= from) visit(item(), value());
-    if (!several) return;
-    for (auto at = several->lower_bound(from); at != several->end() && visit(at->first, at->second);)
-      ++at;
-  }
-};
-
 struct text_hash : std::hash<std::string_view> {
   using is_transparent = void;
 };
@@ -39,25 +21,17 @@ struct text_hash : std::hash<std::string_view> {
 
 namespace {
 
-using detail::item_group;
-using detail::ordered_items;
 using detail::text_hash;
 
 // A hash table may be less than half full, and holds its old slots while it grows.
-constexpr size_t slot_bytes = 5 * (sizeof(std::string) + sizeof(item_group)) / 2;
-constexpr size_t allocation_bytes = 16, node_bytes = tree_node_bytes + sizeof(ordered_items::value_type);
+constexpr size_t slot_bytes = 5 * (sizeof(std::string) + sizeof(packed_items)) / 2;
 // A smaller share of the memory is not worth its lookups on disk.
 constexpr size_t spilled_share_min = 64;
-
-size_t bytes_of(std::string_view text) { return text.size() + allocation_bytes; }
-size_t bytes_of(std::string_view item, std::string_view value) {
-  return node_bytes + bytes_of(item) + bytes_of(value);
-}
 
 } // namespace
 
 struct state_table::hash_table
-    : boost::unordered_flat_map<std::string, item_group, text_hash, std::equal_to<>> {};
+    : boost::unordered_flat_map<std::string, packed_items, text_hash, std::equal_to<>> {};
 
 class state_table::pin {
 public:
@@ -172,11 +146,7 @@ std::optional<std::string_view> state_table::find(std::string_view group, std::s
     return store_.on_disk_.may_have(disk_key(group, item)) && store_.disk_->get(key_, value_) ? found{value_}
                                                                                               : std::nullopt;
   const auto at = groups_->find(group);
-  if (at == groups_->end()) return std::nullopt;
-  const auto& items = at->second;
-  if (!items.several) return items.item() == item ? found{items.value()} : std::nullopt;
-  const auto entry = items.several->find(item);
-  return entry != items.several->end() ? found{entry->second} : std::nullopt;
+  return at != groups_->end() ? at->second.find(item) : std::nullopt;
 }
 
 void state_table::put(std::string_view group, std::string_view item, std::string_view value) {
@@ -187,29 +157,11 @@ void state_table::put(std::string_view group, std::string_view item, std::string
     return;
   }
   auto at = groups_->find(group);
-  if (at == groups_->end()) {
-    PESSOA_ASSERT(scans_ == 0, scans_);
-    at = groups_->emplace(group, item_group{.item_bytes = item.size()}).first;
-    at->second.only.reserve(item.size() + value.size());
-    return resize(0, slot_bytes + bytes_of(group) + bytes_of(at->second.only.append(item).append(value)));
-  }
-  auto& items = at->second;
-  size_t before = 0, after = 0;
-  if (!items.several) {
-    before = bytes_of(items.only);
-    if (items.item() == item)
-      return resize(before, bytes_of(items.only.replace(items.item_bytes, std::string::npos, value)));
-    after = bytes_of(items.item(), items.value());
-    auto several = std::make_unique<ordered_items>();
-    several->emplace(items.item(), items.value());
-    items = {.several = std::move(several)};
-  }
-  auto entry = items.several->lower_bound(item);
-  if (entry != items.several->end() && entry->first == item)
-    before += bytes_of(item, entry->second);
-  else
-    entry = items.several->emplace_hint(entry, item, "");
-  resize(before, after + bytes_of(item, entry->second.assign(value)));
+  const bool is_new = at == groups_->end();
+  PESSOA_ASSERT(scans_ == 0 || !is_new, scans_);
+  if (is_new) at = groups_->try_emplace(std::string{group}).first;
+  const auto [before, after] = scans_ > 0 ? at->second.replace(item, value) : at->second.put(item, value);
+  resize(before, after + (is_new ? slot_bytes + heap_bytes(at->first) : 0));
 }
 
 void state_table::erase(std::string_view group, std::string_view item) {
@@ -218,17 +170,14 @@ void state_table::erase(std::string_view group, std::string_view item) {
     if (store_.on_disk_.may_have(disk_key(group, item))) store_.disk_->erase(key_);
     return;
   }
-  const auto former = find(group, item);
-  if (!former) return;
   const auto at = groups_->find(group);
-  const auto& several = at->second.several;
-  auto freed = several ? bytes_of(item, *former) : bytes_of(at->second.only);
-  if (several) several->erase(several->find(item));
-  if (!several || several->empty()) {
-    freed += slot_bytes + bytes_of(group);
+  if (at == groups_->end()) return;
+  auto [before, after] = at->second.erase(item);
+  if (at->second.empty()) {
+    before += slot_bytes + heap_bytes(at->first);
     groups_->erase(at);
   }
-  resize(freed, 0);
+  resize(before, after);
 }
 
 int64_t state_table::add_weight(std::string_view group, std::string_view item, int64_t weight,

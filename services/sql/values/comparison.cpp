@@ -32,10 +32,9 @@ void append_sortable_number(std::string& out, const decimal& number) {
     out += number.is_nan() ? '4' : number.compare(decimal{}) > 0 ? '3' : '/';
     return;
   }
-  auto digits = number.to_string();
+  const auto digits = number.units_text();
   const bool is_negative = digits.starts_with('-');
-  std::erase_if(digits, [](char c) { return c == '-' || c == '.'; });
-  const auto first = digits.find_first_not_of('0');
+  const auto first = digits.find_first_not_of("-0");
   out += first == std::string::npos ? '1' : is_negative ? '0' : '2';
   if (first == std::string::npos) return;
   const auto begin = out.size();
@@ -133,6 +132,7 @@ bool are_equal_members(const value& a, const value& b) {
   const auto *left = text_in(a), *right = text_in(b);
   if (left == nullptr) return right != nullptr && types::parse_boolean(*right) == std::get<bool>(a);
   if (right == nullptr) return types::parse_boolean(*left) == std::get<bool>(b);
+  if (a.index() == b.index() && *left == *right) return true;
   const auto first = types::split_number(*left), second = types::split_number(*right);
   if (!first || !second) return false;
   const bool has_code = (!first->is_plain && std::holds_alternative<std::string>(a))

@@ -193,9 +193,11 @@ decimal decimal::rounded(int32_t scale, rounding mode) const {
 
 std::optional<int64_t> decimal::to_integer() const { return rounded(0).units(); }
 
+std::string decimal::units_text() const { return wide_ ? wide_->units.str() : std::to_string(units_); }
+
 std::string decimal::to_string() const {
   if (!is_finite()) return is_nan() ? "NaN" : sign() < 0 ? "-Infinity" : "Infinity";
-  auto text = wide_ ? wide_->units.str() : std::to_string(units_);
+  auto text = units_text();
   if (scale_ == 0) return text;
   const size_t sign = text.front() == '-' ? 1 : 0, scale = static_cast<size_t>(scale_);
   if (text.size() - sign <= scale) text.insert(sign, scale + 1 - (text.size() - sign), '0');

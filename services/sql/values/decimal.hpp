@@ -38,6 +38,8 @@ public:
   [[nodiscard]] std::optional<int64_t> to_integer() const;
   // With all digits of its scale, and without an exponent.
   [[nodiscard]] std::string to_string() const;
+  // The same without the point and leading zeros. Requires: it is finite.
+  [[nodiscard]] std::string units_text() const;
 
   [[nodiscard]] bool is_finite() const { return scale_ >= 0; }
   [[nodiscard]] bool is_nan() const { return scale_ == nan_scale; }

@@ -161,6 +161,9 @@ std::string spelt_day(const std::string& text) {
 }
 
 value convert(const value& from, type to, const types::time_zone& zone) {
+  // The commonest conversion.
+  if (const auto* number = to == type::numeric ? std::get_if<json_number>(&from) : nullptr)
+    if (const auto parts = types::split_number(number->text)) return decimal{*parts};
   if (is_null(from) || !is_typed(to)) return from;
   if (to == type::text) return to_text(from);
   if (const auto* text = std::get_if<std::string>(&from); text != nullptr && text->empty()) return {};

@@ -36,7 +36,8 @@ decimal take_wide_decimal(std::string_view& in) {
 
 void append_integer(std::string& out, int64_t number) {
   uint8_t bytes[varlong_bytes_max];
-  out.append(as_text(byte_view{bytes, write_varlong(bytes, number)}));
+  for (const auto each : byte_view{bytes, write_varlong(bytes, number)})
+    out += static_cast<char>(each);
 }
 
 void append_bytes(std::string& out, std::string_view bytes) {
