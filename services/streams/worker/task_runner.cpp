@@ -14,6 +14,9 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr size_t commit_bytes_min = 64 << 10, commit_bytes_max = 8 << 20;
+constexpr uint64_t backlog_records_min = 2000;
+constexpr int backlog_intervals_max = 9;
+constexpr duration backlog_delay_max = 900ms;
 constexpr duration deletion_interval = 10s, gate_interval_min = 1ms, gate_interval_max = 50ms,
                    probe_interval = 400ms, silent_block_max = 3s;
 
@@ -86,6 +89,9 @@ routine<void> task_runner::serve() {
   PESSOA_AWAIT_CHECK(open(at));
   running_ = true;
   auto gate_interval = gate_interval_min;
+  const auto backlog_delay =
+      std::min<duration>(backlog_intervals_max * worker_.options.commit_interval, backlog_delay_max);
+  uint64_t uncommitted_steps = 0;
   for (auto commit_due = cluster.now();;) {
     const auto limit = limits();
     PESSOA_CO_CHECK(feed(at));
@@ -94,10 +100,15 @@ routine<void> task_runner::serve() {
       worker_.log_sparingly(subject, message);
     if (!steps && !at.core->intact()) co_return fatal(steps.error());
     const bool ends = closing_ || !steps;
-    const bool is_due =
-        ends || cluster.now() >= commit_due || at.core->uncommitted_bytes() >= limit.uncommitted_bytes;
+    uncommitted_steps += ends ? 0 : *steps;
+    // Changes of one key merge within a commit. The end of such a backlog would wait longer than this delay anyway.
+    const bool catches_up = lag_ > std::max(uncommitted_steps, backlog_records_min);
+    const auto delay = catches_up ? backlog_delay : duration::zero();
+    const bool is_due = ends || cluster.now() >= commit_due + delay
+                        || at.core->uncommitted_bytes() >= limit.uncommitted_bytes;
     const bool commits = is_due && at.core->has_changes();
     if (commits) {
+      uncommitted_steps = 0;
       commit_due = cluster.now() + worker_.options.commit_interval;
       PESSOA_AWAIT_CHECK(commit(at));
       // Otherwise commits that outlast the interval would follow each other with one slice of input between them.
@@ -111,7 +122,7 @@ routine<void> task_runner::serve() {
     // Inputs that wait (S1) must not keep the fetch budget from the one that they wait for.
     for (size_t i = 0; i < at.readers.size(); ++i)
       at.readers[i].pause(*steps == 0 && !at.core->input(i).empty());
-    const auto until_commit = at.core->has_changes() ? commit_due - cluster.now() : duration::max();
+    const auto until_commit = at.core->has_changes() ? commit_due + delay - cluster.now() : duration::max();
     // A gate that waits for a slow node is asked ever more rarely, so that asking does not take the node's processor.
     gate_interval = *steps == 0 && at.core->is_held() ? std::min(gate_interval * 5 / 4, gate_interval_max)
                                                       : gate_interval_min;
