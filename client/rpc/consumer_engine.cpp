@@ -195,7 +195,6 @@ result<records> consumer_engine::take() {
       }
     }
     const auto before = entries.size();
-    entries.reserve(last_count_);
     auto read = current_->read(config_.poll_records_max - before, entries, owners);
     if (entries.size() > before && !config_.group.empty())
       returned_.try_emplace(current_->of().at, entries[before].offset);
@@ -212,7 +211,6 @@ result<records> consumer_engine::take() {
     }
   }
   if (released) wake();
-  if (!entries.empty()) last_count_ = entries.size();
   if (!entries.empty() && failure)
     return records{std::move(entries), std::move(owners)}; // the error comes again
   if (failure) return *failure;

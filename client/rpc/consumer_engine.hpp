@@ -107,7 +107,6 @@ private:
   fetch_plan plan_;                             // under mutex_
   std::optional<error> closed_;                 // under mutex_
   std::optional<chunk_reader> current_;         // of the polling thread
-  size_t last_count_ = 0;                       // of the records that it got
   std::map<topic_partition, int64_t> returned_; // likewise
   std::atomic<uint64_t> changes_{0};
   std::mutex wait_mutex_;

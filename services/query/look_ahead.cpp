@@ -19,7 +19,7 @@ sql::field_sample look_ahead::sample_of(const sql::field& member, uint64_t recor
 
 bool look_ahead::has_member(size_t slot) {
   read_until([&] { return survey_.reader().has_found(slot); });
-  return survey_.reader().has_found(slot);
+  return survey_.reader().may_have(slot);
 }
 
 void look_ahead::read_until(const std::function<bool()>& is_answered) {

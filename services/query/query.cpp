@@ -109,10 +109,14 @@ private:
 
   void check_names(size_t source, bool has_read_all) {
     const auto has_member = [this](size_t other, size_t slot) { return ahead(other).has_member(slot); };
-    for (const auto& each : query_.scan(source).reader().misspellings())
-      if ((has_read_all || !has_member(source, each.slot))
-          && !is_in_other_branch(plan_, source, each.slot, has_member))
+    for (const auto& each : query_.scan(source).reader().misspellings()) {
+      // The member of a USING is expected in only one source, so the others are asked first.
+      const bool asks_others_first = plan_.sources[source].fields[each.slot].use.is_in_using;
+      if ((has_read_all || asks_others_first || !has_member(source, each.slot))
+          && !is_in_other_branch(plan_, source, each.slot, has_member)
+          && (has_read_all || !has_member(source, each.slot)))
         throw fail_misspelling(plan_.sources[source].topic, each);
+    }
   }
 
   client::result<void> read_source(size_t source) {

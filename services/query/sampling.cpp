@@ -31,7 +31,7 @@ public:
     options.settings["isolation.level"] = "read_committed";
     PESSOA_TRY(auto scan, client::scan::open(cluster, std::move(options)));
     PESSOA_CHECK(scan.add_to_end(reports::partitions_of({topic_}), client::on_open_transaction::stop));
-    while (!scan.is_done() && (records_ < sample_records || !find_misspellings().empty())) {
+    while (!scan.is_done() && (records_ < sample_records || lacks_member())) {
       PESSOA_TRY(const auto records, scan.next());
       for (const auto& record : records)
         add(record);
@@ -66,6 +66,12 @@ public:
   }
 
 private:
+  // That of a USING is likely to be in another source.
+  [[nodiscard]] bool lacks_member() const {
+    return std::ranges::any_of(
+        find_misspellings(), [this](const auto& each) { return !source_.fields[each.slot].use.is_in_using; });
+  }
+
   void add(const client::received& record) {
     warning_.clear();
     if (!decoding_.await(record, [this] { return warning_.empty(); }))

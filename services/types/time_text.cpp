@@ -145,7 +145,8 @@ std::optional<__int128_t> take_interval_part(field_reader& in, __int128_t& days,
     if (*unit >= micros_per_month) {
       // A fraction of a year is rounded to months, and one of a month becomes days.
       const bool is_year = *unit > micros_per_month;
-      const auto count = (micros + (is_year ? micros_per_month / 2 : 0)) / micros_per_month;
+      const auto count = is_year ? __int128_t{*whole} * 12 + std::llrint(fraction_in(number) * 12)
+                                 : micros / micros_per_month;
       months += amount->negative ? -count : count;
       micros = is_year ? 0 : micros % micros_per_month;
     }

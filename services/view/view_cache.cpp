@@ -283,7 +283,7 @@ void view_cache::purge_if_due() {
 result<void> view_cache::check_names() {
   const auto& plan = *query_.plan;
   const auto has_member = [this](size_t source, size_t slot) {
-    return query_.plan->sources[source].awaits_sample || view_.scan(source).reader().has_found(slot);
+    return view_.scan(source).reader().may_have(slot);
   };
   for (size_t source = 0; source < plan.sources.size(); ++source)
     for (const auto& each : view_.scan(source).reader().misspellings())

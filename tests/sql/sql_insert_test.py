@@ -237,25 +237,26 @@ class Insert(SqlWorld):
         self.assertEqual(worker.stop(), 0)
         self.fails(1, "(?s)without this aggregate.*streams reset sql-out", "sql", "INSERT INTO out SELECT k, count(*) FROM t GROUP BY k")
 
-    def test_a_reset_query_deletes_the_groups_that_it_no_longer_has(self):
+    def test_a_reset_query_refuses_earlier_results_or_deletes_or_keeps_them(self):
         self.stream("t", [{"k": "a"}, {"k": "b"}], partitions=2)
         counts = "INSERT INTO out SELECT count(*) FROM t {} GROUP BY k"
         worker = self.insert(counts.format(""))
         self.await_written("out", 2)
         self.assertEqual(worker.stop(), 0)
-        self.fails(1, "(?s)earlier results of sql-out.*topic delete out", "sql", "--name", "other", counts.format(""))
         self.ok("streams", "reset", "sql-out", "--yes")
+        self.fails(1, "(?s)earlier results.*--earlier-results delete", "sql", counts.format(""))
+        self.assertEqual(len(self.written("out")), 2)
         for _ in range(2):
-            self.insert(counts.format("WHERE k = 'a'"))
+            self.insert(counts.format("WHERE k = 'a'"), "--earlier-results", "delete")
         self.await_results("out", {'{"k":"a"}': {"count": 1}, '{"k":"b"}': None})
-        self.insert(counts.format("WHERE k = 'b'"), "--name", "other")
+        self.insert(counts.format("WHERE k = 'b'"), "--name", "other", "--earlier-results", "keep")
         self.await_results("out", {'{"k":"a"}': {"count": 1}, '{"k":"b"}': {"count": 1}})
 
-    def test_a_new_aggregate_refuses_a_table_with_the_rows_of_others(self):
+    def test_a_failed_start_does_not_hide_earlier_results(self):
         self.stream("t", [{"k": "a"}])
         self.table("out", [('{"k":"b"}', {"count": 1})])
-        self.fails(1, "(?s)earlier results.*topic delete out", "sql", "INSERT INTO out SELECT count(*) FROM t GROUP BY k")
-        self.assertEqual(len(self.written("out")), 1)
+        self.fails(1, "key", "sql", "INSERT INTO out SELECT k FROM t")
+        self.fails(1, "earlier results", "sql", "INSERT INTO out SELECT count(*) FROM t GROUP BY k")
 
     def test_a_joined_table_loses_the_rows_that_its_topic_has_lost(self):
         self.stream("orders", [{"customer": 1}])
@@ -275,6 +276,11 @@ class Insert(SqlWorld):
             self.fails(1, "has the member z", "sql", f"INSERT INTO bad SELECT c.z FROM {first} JOIN b USING (x) JOIN c USING (z)")
         self.insert("INSERT INTO out SELECT c.z FROM a JOIN b USING (x) JOIN c USING (y)")
         self.assertEqual(self.await_written("out", 1)[0][1], {"z": 3})
+        self.table("first", [("1", {"x": 1})])
+        self.insert("INSERT INTO joined SELECT c.z FROM first JOIN b USING (x) JOIN c USING (y)")
+        self.await_results("joined", {"1": {"z": 3}})
+        self.ok("topic", "truncate", "b", "--yes")
+        self.await_results("joined", {"1": None})
 
     def test_workers_of_one_name_need_the_same_statement(self):
         self.stream("t", [{"n": 1}, {"n": 2}])

@@ -66,4 +66,5 @@ TEST_CASE("sql text: an interval is rounded to microseconds as in PostgreSQL") {
                                      {"0:00:00.0000025", 2},
                                      {"0:00:00.9999999", 1'000'000}})
     CHECK(parse_interval(text).value_or(interval_value{-1}).micros == micros);
+  CHECK(parse_interval("-0.375 years").value_or(interval_value{}).months == -4);
 }

@@ -72,6 +72,10 @@ public:
   // suffice. They are given once.
   std::vector<std::string> take_warnings(bool at_end);
   [[nodiscard]] bool has_found(size_t slot) const { return found_[slot]; }
+  // USING may mean the member of a source that has no rows to show it.
+  [[nodiscard]] bool may_have(size_t slot) const {
+    return found_[slot] || (records_ == 0 && source_.fields[slot].use.is_in_using);
+  }
   // Without those that the statement tests for NULL, or names in both spellings.
   [[nodiscard]] std::vector<misspelling> misspellings() const;
   // Throws query_failure.

@@ -11,7 +11,7 @@
 
 namespace pessoa::sql {
 
-namespace {
+namespace detail {
 
 // A short key itself, behind its size. Of a long one, its hash. So the table seldom has to look at the keys.
 struct key_tag {
@@ -56,9 +56,12 @@ struct same_key {
   }
 };
 
-} // namespace
+} // namespace detail
 
-struct key_index::table : boost::unordered_flat_set<stored_key, tag_hash, same_key> {};
+using detail::key_tag;
+
+struct key_index::table : boost::unordered_flat_set<detail::stored_key, detail::tag_hash, detail::same_key> {
+};
 
 key_index::key_index() : table_(std::make_unique<table>()) {}
 key_index::key_index(key_index&&) noexcept = default;
@@ -74,7 +77,7 @@ std::pair<uint32_t, bool> key_index::insert(std::string_view key) {
 }
 
 std::optional<uint32_t> key_index::find(std::string_view key) const {
-  const auto found = table_->find(wanted_key{key_tag{key}, key, keys_});
+  const auto found = table_->find(detail::wanted_key{key_tag{key}, key, keys_});
   return found != table_->end() ? std::optional{found->slot} : std::nullopt;
 }
 

@@ -67,7 +67,7 @@ std::optional<std::string> find_contradiction(const sql_options& o, program::com
   if (auto why = o.schemas.find_contradiction()) return why;
   if (inserts) return std::nullopt;
   for (const char* flag : {"--name", "--commit-interval", "--state-dir", "--replicas", "--metrics-listen",
-                           "--encode", "--encode-keys", "--drop-unmatched"})
+                           "--encode", "--encode-keys", "--drop-unmatched", "--earlier-results"})
     if (app.given(flag)) return std::string{flag} + " needs INSERT INTO";
   if (o.continuous.worker.settings.on_bad_record == streams::bad_record_policy::dead_letter)
     return "--on-bad-record dead-letter needs INSERT INTO: a SELECT writes nothing";
@@ -265,6 +265,8 @@ void add_sql(program::command root, program::invocation& inv) {
                   "How long continuous windows and joins wait for records that are out of order");
   root.add_flag("--drop-unmatched", o->continuous.drops_unmatched,
                 "A stream's record that finds no row in a joined table does not become a dead letter");
+  root.add_parsed("--earlier-results", o->continuous.on_earlier_results, parse_earlier_results,
+                  "What a new aggregate of a stream does with the rows in its output: delete or keep");
   root.add_text("--name", o->continuous.name, "The application id of an INSERT (sql-TOPIC)");
   root.add_flag("--rights", o->prints_rights,
                 "Print the rights that the statement needs on a secured cluster, and run nothing");

@@ -13,7 +13,6 @@
 #include "services/streams/core/remedies.hpp"
 #include "services/streams/worker/start_failure.hpp"
 #include "services/view/adoption.hpp"
-#include "tools/cli/sql/earlier_results.hpp"
 #include "tools/cli/streams/preview.hpp"
 #include "tools/cli/streams/worker_setup.hpp"
 
@@ -295,21 +294,20 @@ private:
 client::result<void> prepare_state(const client::cluster& cluster, const sql::plan& plan,
                                    const std::string& target, const continuous_options& options,
                                    program::console& term) {
-  const auto earlier = recall_types(cluster, target, options);
-  if (!earlier)
-    return plan.grouping && plan.writes_table()
-               ? delete_earlier_results(cluster, application_of(options, target), target, term)
-               : client::result<void>{};
   const auto& names = options.earlier.names;
-  const bool adds_state = (plan.grouping && !names.contains(query::totals_name))
-                          || (plan.stream_join && !names.contains(query::matches_name));
-  if (!adds_state || !earlier->has_committed()) return {};
-  return sql::query_failure{ec::invalid_config,
-                            joined(application_of(options, target), " has run without this ",
-                                   plan.grouping ? "aggregate" : "join",
-                                   ", which would leave out the records that it has read"),
-                            "insert into another topic; or start over with: " + earlier->reset_commands}
-      .why;
+  if ((!plan.grouping || names.contains(query::totals_name))
+      && (!plan.stream_join || names.contains(query::matches_name)))
+    return {};
+  const auto application = application_of(options, target);
+  if (const auto earlier = recall_types(cluster, target, options); earlier && earlier->has_committed())
+    return sql::query_failure{ec::invalid_config,
+                              joined(application, " has run without this ",
+                                     plan.grouping ? "aggregate" : "join",
+                                     ", which would leave out the records that it has read"),
+                              "insert into another topic; or start over with: " + earlier->reset_commands}
+        .why;
+  if (!plan.grouping || !plan.writes_table()) return {};
+  return settle_earlier_results(cluster, application, target, options.on_earlier_results, term);
 }
 
 bool has_changed_description(const client::cluster& cluster, const query::planned_query& query) {

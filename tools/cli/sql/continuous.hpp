@@ -4,6 +4,7 @@
 #include "services/query/query.hpp"
 #include "services/schemas/record_schemas.hpp"
 #include "services/streams/worker/topology_record.hpp"
+#include "tools/cli/sql/earlier_results.hpp"
 #include "tools/cli/streams/worker_command.hpp"
 
 namespace pessoa::cli {
@@ -15,6 +16,7 @@ struct continuous_options {
   std::chrono::milliseconds step_interval{25}; // the least time between two steps of a view
   std::string statement = {};                  // with the flags that decide its results
   bool drops_unmatched = false;
+  earlier_results on_earlier_results = earlier_results::refuse;
   schemas::encode_options encoding = {};
   streams::topology_record earlier = {}; // of its last run
 
