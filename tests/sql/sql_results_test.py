@@ -155,7 +155,7 @@ class Description(Results):
         self.fails(1, "another statement", "sql", "INSERT INTO totals SELECT sum(amount) AS other FROM changes(orders)")
         self.end([first])
         statement = "INSERT INTO totals SELECT count(*) AS n FROM changes(orders)"
-        second = self.insert(statement, "--name", "second")
+        second = self.insert(statement, "--name", "second", "--earlier-results", "keep")
         self.await_log(second, "and start this again")
         self.end([second])
         self.assertEqual(self.names("totals"), ["total"])

@@ -65,7 +65,8 @@ WRAPPED_BY = {"re2": ("protocol/group/topic_pattern.cpp", "services/sql/evaluato
               "curl": ("schema/http/http_transport_posix.cpp",),
               "pg_query": ("services/sql/parser/parser.cpp", "services/sql/parser/parse_tree.hpp"),
               "boost": ("tools/console/http/request_parser.cpp", "services/sql/values/decimal.cpp",
-                        "services/sql/operators/key_index.cpp", "services/sql/operators/state_table.cpp"),
+                        "services/sql/operators/key_index.cpp", "services/sql/operators/state_table.cpp",
+                        "services/sql/operators/row_index.hpp"),
               "cctz": ("services/types/time_zone.cpp",), "arrow": ("services/lake/parquet_module.cpp",)}
 
 # Libraries a folder's files do not include themselves.
