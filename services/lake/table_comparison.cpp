@@ -219,6 +219,11 @@ private:
     auto output = connect::transform_input(of_, record);
     if (!output && output.error().code != ec::invalid_record) return output.error();
     if ((passes && !*passes) || (output && !*output)) return {};
+    if (!output)
+      if (auto deletion = connect::deletion_of_bad_input(of_, record)) {
+        out_.bad_records += pass_ == 0 && !is_newer ? 1 : 0;
+        output = std::move(deletion);
+      }
     if (output) connect::replace_payload(record, **output);
     const auto is = is_newer                                                ? item_side::newer_record
                     : !output || !why_unstorable(record, is_keyed_).empty() ? item_side::bad_record

@@ -253,12 +253,23 @@ class Select(CaptureWorld):
         self.catch_up(sink)
         self.assertEqual(self.copied(), ["2|"])
 
-    @long_test
-    def test_a_skipped_row_says_that_its_earlier_version_stays(self):
+    def test_a_sink_deletes_the_earlier_version_of_a_skipped_row(self):
         self.create_table_topic()
-        self.put({"id": 3, "v": "3"}, {"id": 3, "v": "n/a"})
-        self.assertIn("an earlier row with its key stays", self.catch_up(self.sink(select="id, v::int AS v", on_bad_record="skip")))
-        self.assertEqual(self.copied(), ["3|3"])
+        self.put({"id": 1, "v": "1"}, {"id": 3, "v": "3"}, {"id": 3, "v": "n/a"})
+        self.is_blocked(self.sink(select="id, v::int AS v"), "offset 2: select fails")
+        self.assertEqual(self.copied(), ["1|1", "3|3"])
+        self.catch_up(self.sink(select="id, v::int AS v", on_bad_record="skip"))
+        self.assertEqual(self.copied(), ["1|1"])
+
+    def test_a_source_deletes_the_earlier_version_of_a_row_that_it_sets_aside(self):
+        self.sql("DROP TABLE t; CREATE TABLE t (id int PRIMARY KEY, v text); ALTER TABLE t REPLICA IDENTITY FULL;"
+                 "INSERT INTO t VALUES (1, '1'), (3, '3')")
+        source = self.source(select="id, v::int AS v", on_bad_record="dead-letter")
+        self.catch_up(source)
+        self.sql("UPDATE t SET v = 'n/a' WHERE id = 3")
+        self.catch_up(source)
+        self.assertEqual(self.rows(), [{"id": 1, "v": 1}])
+        self.assertEqual([json.loads(each) for each in self.values("connect.shop.dead")], [{"id": 3, "v": "n/a"}])
 
     @long_test
     def test_a_field_of_the_star_with_the_name_of_a_result_is_bad(self):

@@ -1,6 +1,7 @@
 pessoa_test(streams
   SOURCES
     bad_input_test.cpp
+    commit_delay_test.cpp
     event_time_test.cpp
     flat_json_test.cpp
     join_test.cpp

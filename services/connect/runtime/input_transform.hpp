@@ -25,6 +25,18 @@ inline result<std::optional<key_and_value>> transform_input(const definition& of
   return of.transform(readable);
 }
 
+// For a record that transform_input() has found bad. A copy that goes on without it must not keep the row's earlier version.
+inline std::optional<key_and_value> deletion_of_bad_input(const definition& of, client::received record) {
+  if (!of.selection) return std::nullopt;
+  if (!of.conversion) return of.selection->deletion_of_bad(record);
+  auto key_alone = record;
+  key_alone.value.reset();
+  const auto decoded = of.conversion->decode(key_alone);
+  if (!decoded) return std::nullopt;
+  record.key = decoded->key;
+  return of.selection->deletion_of_bad(record);
+}
+
 // The record then refers to `output`.
 inline void replace_payload(client::received& record, const key_and_value& output) {
   if (output.key != record.key) drop_id_header(record.headers, true);

@@ -27,6 +27,8 @@ public:
 
   // As a record_transform. Requires: the record's topic is open.
   virtual result<std::optional<key_and_value>> apply(const client::received& record) = 0;
+  // For a record that apply() has refused: the tombstone of its row, if the topic is a table and the key can be computed.
+  virtual std::optional<key_and_value> deletion_of_bad(const client::received& record) = 0;
   // Before the results of apply() are stored. Error: blocked, if the statement misspells a name of the topic's records.
   virtual result<void> check_names(const std::string& topic) = 0;
 

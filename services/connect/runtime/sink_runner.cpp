@@ -76,7 +76,9 @@ struct sink_runner::buffer {
   struct entry {
     const client::received* record;
     fate is = fate::write;
-    const key_and_value* changed = nullptr;
+    const key_and_value* changed = nullptr; // of a bad one: the tombstone that is written in its place
+
+    [[nodiscard]] bool is_offered() const { return is == fate::write || changed != nullptr; }
   };
   std::deque<client::records> slices;
   std::vector<entry> entries;
@@ -86,7 +88,7 @@ struct sink_runner::buffer {
   bool has_skipped_repeats = false;
 
   void refuse(size_t index, const std::string& reason) {
-    entries[index].is = fate::bad;
+    entries[index] = {entries[index].record, fate::bad};
     reasons[index] = reason;
   }
 
@@ -106,6 +108,8 @@ struct sink_runner::buffer {
       if (!outcome && outcome.error().code != ec::invalid_record) return outcome.error();
       if (!outcome) {
         refuse(ready, outcome.error().message);
+        if (auto deletion = deletion_of_bad_input(of, record))
+          entries[ready].changed = &changed.emplace_back(std::move(*deletion));
       } else if (auto& output = *outcome) {
         growth += std::max(payload_of(*output), payload_of(record)) - payload_of(record);
         entries[ready].changed = &changed.emplace_back(std::move(*output));
@@ -811,7 +815,7 @@ routine<size_t> sink_runner::write_part(session& at, size_t first, size_t& count
   };
   for (; fits(last) && offered.size() < count_max && !(stops && entries[last].is == buffer::fate::bad);
        ++last)
-    if (entries[last].is == buffer::fate::write) offered.push_back(last);
+    if (entries[last].is_offered()) offered.push_back(last);
   if (last == first && fits(last)) {
     stopped_at_bad_record_ = true;
     co_return context::stopped_at(describe(entries[first].record->offset), gathered.reasons.at(first));
@@ -853,6 +857,7 @@ routine<size_t> sink_runner::write_part(session& at, size_t first, size_t& count
     counts.filtered += entries[i].is == buffer::fate::filtered ? 1 : 0;
     if (entries[i].is != buffer::fate::set_aside) continue;
     ++counts.bad;
+    if (entries[i].is_offered() && counts.written > 0) --counts.written;
     counts.last_bad = describe(entries[i].record->offset) + ": " + gathered.reasons.at(i);
   }
   if (staging_) {

@@ -33,7 +33,7 @@ void rewrite_part(client::record& record, bool is_key, std::optional<std::string
 }
 
 // Returns how many records were filtered out.
-uint64_t transform_batch(const record_transform& transform, source_batch& batch, int64_t now_ms) {
+uint64_t transform_batch(const definition& of, source_batch& batch, int64_t now_ms) {
   std::vector<source_record> kept;
   uint64_t filtered = 0;
   for (auto& each : batch.records) {
@@ -43,9 +43,20 @@ uint64_t transform_batch(const record_transform& transform, source_batch& batch,
                              record.key, record.value, {}};
       for (const auto& header : record.headers)
         input.headers.push_back({header.key, header.value});
-      auto changed = transform(input);
+      auto changed = of.transform(input);
       if (!changed) {
-        each.refusal = changed.error().message;
+        auto deletion =
+            of.selection && !each.only_marks ? of.selection->deletion_of_bad(input) : std::nullopt;
+        // A copy that goes on without the record must not keep the row's earlier version.
+        if (deletion) {
+          kept.push_back(each);
+          kept.back().refusal = changed.error().message;
+          each.is_compared = false;
+          rewrite_part(record, true, std::move(deletion->key));
+          rewrite_part(record, false, std::nullopt);
+        } else {
+          each.refusal = changed.error().message;
+        }
       } else if (auto& output = *changed; output && (output->value || !record.value || !each.only_marks)) {
         // A row that has become a tombstone neither survives a sweep nor repeats an earlier row.
         each.is_compared = each.is_compared && output->value;
@@ -68,7 +79,7 @@ result<uint64_t> select_batch(const definition& of, bool has_tables, topic_descr
   std::set<std::string> topics;
   for (const auto& each : batch.records)
     topics.insert(each.topic);
-  const auto filtered = transform_batch(of.transform, batch, now_ms);
+  const auto filtered = transform_batch(of, batch, now_ms);
   for (const auto& topic : topics)
     PESSOA_CHECK(of.selection->check_names(topic));
   return filtered;
@@ -367,7 +378,7 @@ pending<source_runner::read_batch> source_runner::read(const session& at) {
       PESSOA_TRY(out.filtered,
                  select_batch(*of, (*from)->takes_snapshots(), out.descriptions, out.batch, now.value()));
     } else if (of->transform) {
-      out.filtered = transform_batch(of->transform, out.batch, now.value());
+      out.filtered = transform_batch(*of, out.batch, now.value());
     }
     if (!of->conversion) return out;
     for (const auto& topic : out.batch.topics) {

@@ -120,6 +120,11 @@ public:
     return topic.records.apply(record, topic.deletes_unmatched);
   }
 
+  std::optional<key_and_value> deletion_of_bad(const client::received& record) override {
+    auto& topic = topics_.at(std::string{record.topic});
+    return topic.deletes_unmatched ? topic.records.deletion_of_bad(record) : std::nullopt;
+  }
+
   result<void> check_names(const std::string& name) override {
     auto& topic = topics_.at(name);
     PESSOA_CHECK(refuse_misspelling(name, topic));

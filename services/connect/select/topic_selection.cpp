@@ -84,18 +84,24 @@ std::optional<key_and_value> topic_selection::select(const client::received& rec
 
 result<std::optional<key_and_value>> topic_selection::apply(const client::received& record,
                                                             bool deletes_unmatched) {
-  const auto* consequence =
-      deletes_unmatched && record.key ? "; an earlier row with its key stays until the next good record" : "";
   try {
     return select(record, deletes_unmatched);
   } catch (const sql::data_error& e) {
     if (begins_with_schema_id(record))
       return {ec::invalid_record,
               "select needs JSON, and its value begins with a schema id; set decode = true"};
-    return {ec::invalid_record, std::string{"select fails: "} + e.what() + consequence};
+    return {ec::invalid_record, std::string{"select fails: "} + e.what()};
   } catch (const sql::query_failure& e) {
-    return {ec::invalid_record, "select fails: " + e.why.message + consequence};
+    return {ec::invalid_record, "select fails: " + e.why.message};
   }
+}
+
+std::optional<key_and_value> topic_selection::deletion_of_bad(const client::received& record) {
+  if (!record.value) return std::nullopt;
+  auto tombstone = record;
+  tombstone.value.reset();
+  auto deletion = apply(tombstone, true);
+  return deletion ? std::move(*deletion) : std::nullopt;
 }
 
 std::optional<sql::misspelling> topic_selection::find_misspelling() const {

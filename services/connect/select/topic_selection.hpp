@@ -17,6 +17,8 @@ public:
 
   // With `deletes_unmatched`, a record that fails WHERE becomes a tombstone. Error: invalid_record.
   result<std::optional<key_and_value>> apply(const client::received& record, bool deletes_unmatched);
+  // None if the record has no row, or if its key is what fails.
+  std::optional<key_and_value> deletion_of_bad(const client::received& record);
 
   // A name that no record has had, while an applied one has had a similar name.
   [[nodiscard]] std::optional<sql::misspelling> find_misspelling() const;

@@ -3,6 +3,7 @@
 #include "client/rpc/admin_calls.hpp"
 #include "schema/base/shell_word.hpp"
 #include "services/streams/core/backlog_note.hpp"
+#include "services/streams/worker/commit_delay.hpp"
 #include "services/streams/worker/table_topics.hpp"
 
 #include <algorithm>
@@ -14,9 +15,6 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr size_t commit_bytes_min = 64 << 10, commit_bytes_max = 8 << 20;
-constexpr uint64_t backlog_records_min = 2000;
-constexpr int backlog_intervals_max = 9;
-constexpr duration backlog_delay_max = 900ms;
 constexpr duration deletion_interval = 10s, gate_interval_min = 1ms, gate_interval_max = 50ms,
                    probe_interval = 400ms, silent_block_max = 3s;
 
@@ -89,8 +87,6 @@ routine<void> task_runner::serve() {
   PESSOA_AWAIT_CHECK(open(at));
   running_ = true;
   auto gate_interval = gate_interval_min;
-  const auto backlog_delay =
-      std::min<duration>(backlog_intervals_max * worker_.options.commit_interval, backlog_delay_max);
   uint64_t uncommitted_steps = 0;
   for (auto commit_due = cluster.now();;) {
     const auto limit = limits();
@@ -101,9 +97,7 @@ routine<void> task_runner::serve() {
     if (!steps && !at.core->intact()) co_return fatal(steps.error());
     const bool ends = closing_ || !steps;
     uncommitted_steps += ends ? 0 : *steps;
-    // Changes of one key merge within a commit. The end of such a backlog would wait longer than this delay anyway.
-    const bool catches_up = lag_ > std::max(uncommitted_steps, backlog_records_min);
-    const auto delay = catches_up ? backlog_delay : duration::zero();
+    const duration delay = commit_delay(worker_.options.commit_interval, lag_, uncommitted_steps);
     const bool is_due = ends || cluster.now() >= commit_due + delay
                         || at.core->uncommitted_bytes() >= limit.uncommitted_bytes;
     const bool commits = is_due && at.core->has_changes();
