@@ -1,6 +1,8 @@
 #include "services/query/name_check.hpp"
 
+#include "client/worker/remedy.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/base/printable.hpp"
 #include "schema/base/shell_word.hpp"
 
 namespace pessoa::query {
@@ -19,6 +21,22 @@ sql::query_failure fail_misspelling(const std::string& topic, const sql::misspel
           joined("no record of ", topic, " has the member ", of.written,
                  of.is_described ? ", but its description has " : ", but some have ", of.found),
           joined("write ", of.found, "; or, if the absent member is meant, also test it with IS NULL")};
+}
+
+client::result<void> check_columns(const sql::source_plan& source, const client::topic_info& topic) {
+  if (topic.owner.empty() || !source.is_table || !source.description || source.description->is_open)
+    return {};
+  for (const auto& each : source.fields) {
+    if (each.from != sql::field::origin::member || each.is_star() || each.is_guess
+        || each.use.choice != nullptr)
+      continue;
+    const auto& name = each.path.front().name;
+    if (source.description->find(name) != nullptr) continue;
+    return client::with_remedy(
+        ec::invalid_config, joined("topic ", topic.name, " has no column ", pessoa::quoted(name)),
+        "write one of those that " + cited(command_for("topic columns", topic.name)) + " shows");
+  }
+  return {};
 }
 
 bool is_in_other_branch(const sql::plan& of, size_t source, size_t slot,

@@ -276,6 +276,9 @@ client::result<query_summary> run_query(record_supply& supply, const planned_que
 client::result<query_summary> run_query(const client::cluster& cluster, const planned_query& query,
                                         sql::memory_budget& memory, bool skips_bad_records,
                                         const query_hooks& hooks) {
+  for (size_t source = 0; source < query.topics.size(); ++source)
+    if (auto checked = check_columns(query.plan->sources[source], query.topics[source]); !checked)
+      return client::with_remedy(ec::invalid_argument, checked.error().message, checked.error().hint);
   constexpr int attempts_max = 20;
   bool has_emitted = false;
   auto watched = hooks;

@@ -1,9 +1,12 @@
 #include "services/view/reconciliation.hpp"
 
 #include "client/rpc/place_questions.hpp"
-#include "schema/row_headers.hpp"
+#include "schema/key_generation.hpp"
 #include "services/sql/operators/view_result.hpp"
-#include "services/sql/values/value_codec.hpp"
+
+#include <algorithm>
+#include <array>
+#include <bit>
 
 namespace pessoa::view {
 
@@ -11,10 +14,13 @@ namespace {
 
 constexpr duration output_check_interval = std::chrono::seconds{2};
 
-std::string hash_of(std::string_view value) {
-  std::string out;
-  sql::append_integer(out, static_cast<int64_t>(std::hash<std::string_view>{}(value)));
-  return out;
+std::string generation_suffix(int64_t generation) {
+  return generation == 0 ? "" : std::to_string(generation);
+}
+
+std::string hash_of(std::string_view value, int64_t generation) {
+  const auto hash = std::bit_cast<std::array<char, sizeof(size_t)>>(std::hash<std::string_view>{}(value));
+  return std::string{hash.begin(), hash.end()} + generation_suffix(generation);
 }
 
 using offsets = std::vector<client::place_found>;
@@ -38,17 +44,31 @@ routine<topic_start> find_start(client::cluster_access& cluster, std::string top
 
 } // namespace
 
-void published_results::note(std::string_view key, std::optional<std::string_view> value) {
-  value ? hashes_.put(key, {}, hash_of(*value)) : hashes_.erase(key);
+void published_results::note(std::string_view key, std::optional<std::string_view> value,
+                             int64_t generation) {
+  generation_ = std::max(generation_, generation);
+  value ? hashes_.put(key, {}, hash_of(*value, generation)) : hashes_.erase(key);
 }
 
-void published_results::find_difference(view_cache& cache) {
+published_results::key_counts published_results::count_keys(view_cache& cache) {
+  key_counts out;
+  const auto suffix = generation_suffix(generation_);
+  hashes_.for_each([&](std::string_view key, std::string_view, std::string_view hash) {
+    ++out.all;
+    out.without_result += cache.has_result(key) ? 0 : 1;
+    out.of_former_generations += hash.substr(sizeof(size_t)) == suffix ? 0 : 1;
+  });
+  return out;
+}
+
+void published_results::find_difference(view_cache& cache, bool rewrites_all) {
   cache.drop_changes();
   hashes_.for_each([&cache](std::string_view key, std::string_view, std::string_view) {
     if (!cache.has_result(key)) cache.add_change(key, std::nullopt);
   });
   cache.for_each_result([&](std::string_view key, std::optional<std::string_view> value) {
-    if (hashes_.find(key) != hash_of(value.value_or(""))) cache.add_change(key, value);
+    if (rewrites_all || hashes_.find(key) != hash_of(value.value_or(""), generation_))
+      cache.add_change(key, value);
   });
 }
 
@@ -66,7 +86,7 @@ routine<topic_start> read_output(client::cluster_access& cluster, std::string to
     const auto encode = [json_nulls](std::string_view value) {
       return sql::view_result{value, json_nulls}.encode();
     };
-    if (record.key) into.note(*record.key, record.value.transform(encode));
+    if (record.key) into.note(*record.key, record.value.transform(encode), key_generation::of(record));
     return result<void>{};
   };
   for (int32_t index = 0; index < std::ssize(ends); ++index) {

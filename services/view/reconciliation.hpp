@@ -12,12 +12,22 @@ public:
   published_results(sql::state_store& store, sql::memory_budget::account& memory) : hashes_(store, memory) {}
 
   // No value: the key is deleted.
-  void note(std::string_view key, std::optional<std::string_view> value);
-  // Replaces the cache's changes by those that turn these values into its results.
-  void find_difference(view_cache& cache);
+  void note(std::string_view key, std::optional<std::string_view> value, int64_t generation = 0);
+  // The newest one of all records; see schema/key_generation.hpp.
+  [[nodiscard]] int64_t generation() const { return generation_; }
+
+  struct key_counts {
+    size_t all = 0;
+    size_t without_result = 0;
+    size_t of_former_generations = 0;
+  };
+  key_counts count_keys(view_cache& cache);
+  // Replaces the cache's changes by those that turn these values into its results. With `rewrites_all`, each result is one.
+  void find_difference(view_cache& cache, bool rewrites_all = false);
 
 private:
-  sql::state_table hashes_; // by key
+  sql::state_table hashes_; // by key; each is followed by its record's generation
+  int64_t generation_ = 0;
 };
 
 // A topic's id, and the sum of its partitions' starts.

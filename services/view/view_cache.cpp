@@ -1,6 +1,7 @@
 #include "services/view/view_cache.hpp"
 
 #include "client/scan.hpp"
+#include "client/worker/erasure_bound.hpp"
 #include "client/worker/remedy.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/shell_word.hpp"
@@ -65,23 +66,6 @@ result<void> check_keeps_rows(const sql::plan& of, const client::topic_info& inp
           + advise_copy(of, input.name));
 }
 
-// An owner's rows have only the columns that it describes, but their replaced versions may have others.
-result<void> check_columns(const sql::source_plan& source, const client::topic_info& topic) {
-  if (topic.owner.empty() || !source.is_table || !source.description || source.description->is_open)
-    return {};
-  for (const auto& each : source.fields) {
-    if (each.from != sql::field::origin::member || each.is_star() || each.is_guess
-        || each.use.choice != nullptr)
-      continue;
-    const auto& name = each.path.front().name;
-    if (source.description->find(name) != nullptr) continue;
-    return client::with_remedy(
-        ec::invalid_config, joined("topic ", topic.name, " has no column ", pessoa::quoted(name)),
-        "write one of those that " + cited(command_for("topic columns", topic.name)) + " shows");
-  }
-  return {};
-}
-
 // It changes with the zone's data.
 size_t digest_of_rules(const types::time_zone& zone) {
   constexpr int64_t days_max = 200 * 366;
@@ -99,21 +83,17 @@ bool passes(const client::error& why) { return !is_outdated(why) && !client::is_
 result<void> check_inputs(const query::planned_query& query) {
   for (size_t source = 0; source < query.topics.size(); ++source) {
     PESSOA_CHECK(check_keeps_rows(*query.plan, query.topics[source]));
-    PESSOA_CHECK(check_columns(query.plan->sources[source], query.topics[source]));
+    PESSOA_CHECK(query::check_columns(query.plan->sources[source], query.topics[source]));
   }
   return {};
 }
 
 std::optional<int64_t> find_erasure_bound_ms(const query::planned_query& query) {
   std::optional<int64_t> out;
-  for (const auto& topic : query.topics) {
-    topic_config config;
-    for (const auto* key : {"min.compaction.lag.ms", "max.compaction.lag.ms"})
-      if (topic.config.contains(key))
-        std::ignore = config.set(key, topic.config.at(key)); // the node has checked it
-    if (is_compacted(topic) && config.erasure_ms() < out.value_or(max_compaction_lag_default_ms))
-      out = config.erasure_ms();
-  }
+  for (const auto& topic : query.topics)
+    if (const auto bound_ms = client::erasure_bound_ms(topic);
+        is_compacted(topic) && bound_ms < out.value_or(max_compaction_lag_default_ms))
+      out = bound_ms;
   return out;
 }
 

@@ -1,6 +1,8 @@
 #include "services/view/view_reports.hpp"
 
+#include "client/rpc/admin_calls.hpp"
 #include "client/rpc/group_calls.hpp"
+#include "client/worker/erasure_bound.hpp"
 #include "client/worker/remedy.hpp"
 #include "services/streams/worker/reporter.hpp"
 #include "services/streams/worker/reports_topic.hpp"
@@ -17,7 +19,7 @@ using client::result;
 using client::routine;
 
 constexpr duration preparation_pause = std::chrono::milliseconds{500},
-                   retry_time_max = std::chrono::seconds{10};
+                   retry_time_max = std::chrono::seconds{10}, bound_interval = std::chrono::seconds{10};
 
 // Reading on cures a bad row, and an input may come back. These need another statement, or other rights.
 bool ends_worker(const client::error& why) {
@@ -99,7 +101,12 @@ private:
 
   // While this worker has the task. A topic's first records may settle further types.
   routine<void> keep_records() {
+    auto bound_due = cluster_.now();
     for (bool has_former_offsets = true;;) {
+      if (cluster_.now() >= bound_due) {
+        PESSOA_AWAIT([[maybe_unused]] const auto followed, follow_erasure_bound());
+        bound_due = cluster_.now() + bound_interval;
+      }
       if (has_former_offsets) {
         PESSOA_AWAIT(const auto dropped, drop_former_offsets());
         has_former_offsets = !dropped && !client::is_permanent(dropped.error());
@@ -109,6 +116,32 @@ private:
       }
       PESSOA_AWAIT_CHECK(cluster_.sleep(preparation_pause));
     }
+  }
+
+  // A value that is deleted in an input leaves the results, and the reports that quote a bad row, as soon as it leaves that.
+  routine<void> follow_erasure_bound() {
+    int64_t bound_ms = max_compaction_lag_default_ms;
+    for (const auto& name : view_.inputs) {
+      PESSOA_AWAIT_TRY(const auto input, find_topic(cluster_, name));
+      if (client::is_compacted(input.info))
+        bound_ms = std::min(bound_ms, client::erasure_bound_ms(input.info));
+    }
+    if (bound_ms == max_compaction_lag_default_ms) co_return result<void>{};
+    const std::array derived{streams::reports_topic(view_.name), view_.output.name};
+    for (const auto& name : derived) {
+      PESSOA_AWAIT_TRY(const auto topic, find_topic(cluster_, name));
+      if (client::erasure_bound_ms(topic.info) <= bound_ms) continue;
+      const client::topic_change change{name, {}, {{"max.compaction.lag.ms", std::to_string(bound_ms)}}};
+      auto altering = cluster_.call<client::topic_info>(
+          [change](client::engine& core) { return alter_topic(core, change); });
+      PESSOA_AWAIT(const auto altered, std::move(altering));
+      if (!altered && unbounded_.insert(name).second)
+        worker_.options.log(joined(
+            "warning: topic ", name,
+            " keeps deleted values longer than the view's inputs do: ", altered.error().message,
+            "; run: ", command_for("topic alter", name, "-c", joined("max.compaction.lag.ms=", bound_ms))));
+    }
+    co_return result<void>{};
   }
 
   // Those of an earlier statement's inputs would count as lag, and keep their tombstones.
@@ -136,6 +169,7 @@ private:
   connect::context& worker_;
   client::cluster_access& cluster_;
   streams::reporter reporter_;
+  std::set<std::string> unbounded_; // topics that have refused the inputs' erasure bound
   bool is_failing_ = false;
   instant failing_since_ = cluster_.now();
   std::optional<client::error> stall_;

@@ -2,7 +2,8 @@
 
 #include "client/worker/remedy.hpp"
 #include "schema/base/crc32c.hpp"
-#include "schema/row_headers.hpp"
+#include "schema/base/joined.hpp"
+#include "schema/key_generation.hpp"
 #include "services/connect/runtime/describing_source.hpp"
 #include "services/connect/runtime/obstructed_source.hpp"
 #include "services/connect/runtime/reading_source.hpp"
@@ -20,6 +21,7 @@ namespace pessoa::view {
 namespace {
 
 constexpr const char* time_key = "time";
+constexpr const char* key_form_key = "key-form";
 // A step without results costs a transaction only so often.
 constexpr duration offsets_interval = std::chrono::milliseconds{200};
 
@@ -37,6 +39,18 @@ client::record make_record(std::string_view key, std::optional<std::string_view>
   out.value = value;
   if (!json_nulls.empty()) out.headers.push_back({captured_row::json_nulls_header, std::string{json_nulls}});
   return out;
+}
+
+// A checksum of all that decides how a row's key is spelt. It begins with `~` if it covers more than that.
+std::string describe_key_form(const stored_view& view, const types::record_description& results) {
+  if (!results.key)
+    return joined('~', crc32c(as_bytes(view.recorded_statement + types::encode_description(results))));
+  std::string form;
+  for (const auto& member : *results.key) {
+    const auto* column = results.find(member.column);
+    form += joined(member.name, ' ', column != nullptr ? types::to_string(column->type) : "", '\n');
+  }
+  return std::to_string(crc32c(as_bytes(form)));
 }
 
 // open -> claim the output -> step -> read the output -> write the difference -> step, write the changes, step, ...
@@ -58,6 +72,7 @@ public:
       std::from_chars(std::to_address(time->second.begin()), std::to_address(time->second.end()),
                       published_micros);
     bad_rows_ = bad_row_log{committed};
+    if (const auto form = committed.find(key_form_key); form != committed.end()) key_form_ = form->second;
     // The newest cut is never older than one that a former task has published.
     driver_->renew(published_micros);
     return {};
@@ -95,12 +110,20 @@ private:
     if (!is_publishing_) return {};
     auto& cache = *driver_->cache();
     batch.caught_up = cache.take_changes([&](std::string_view key, std::optional<std::string_view> value) {
-      batch.add({view_.output.name, make_record(key, value)});
+      auto record = make_record(key, value);
+      if (generation_ > 0)
+        record.headers.push_back({key_generation::number_header, std::to_string(generation_)});
+      if (is_rekeying_ && !value) record.headers.push_back({key_generation::former_header, "true"});
+      batch.add({view_.output.name, std::move(record)});
       return batch.bytes < bytes;
     });
     is_publishing_ = !batch.caught_up;
     if (!batch.records.empty()) batch.positions[time_key] = std::to_string(cache.time_micros());
-    if (batch.caught_up) note_offsets(cache, !batch.positions.empty());
+    if (!batch.caught_up) return {};
+    is_rekeying_ = false;
+    if (auto form = std::exchange(next_key_form_, std::nullopt); form && *form != key_form_)
+      batch.positions[key_form_key] = key_form_ = std::move(*form);
+    note_offsets(cache, !batch.positions.empty());
     return {};
   }
 
@@ -154,11 +177,22 @@ private:
     return {};
   }
 
+  // A sink may take a former key and a new one for one row, and gets their records in any order. So it must be told.
+  void plan_difference(view_cache& cache, published_results& published) {
+    const auto form = next_key_form_.emplace(describe_key_form(view_, cache.query().plan->results));
+    const auto keys = published.count_keys(cache);
+    const bool is_certain = !key_form_.empty() && !(form.starts_with('~') && key_form_.starts_with('~'));
+    is_rekeying_ = keys.of_former_generations > 0
+                   || (form != key_form_ && keys.without_result > (is_certain ? 0 : keys.all / 2));
+    generation_ = published.generation() + (is_rekeying_ ? 1 : 0);
+    published.find_difference(cache, is_rekeying_);
+  }
+
   result<void> compare() {
     if (!driver_->work_on(comparison_->reading)) return {};
     auto& cache = *driver_->cache();
     const auto start = comparison_->reading.take();
-    if (start) comparison_->published.find_difference(cache);
+    if (start) plan_difference(cache, comparison_->published);
     comparison_.reset();
     PESSOA_CHECK(start);
     watching_.emplace(await_output_loss(driver_->cluster(), view_.output.name, *start));
@@ -171,6 +205,11 @@ private:
   stored_view view_;
   std::shared_ptr<view_driver> driver_;
   bool has_claimed_ = false, is_publishing_ = false;
+  // -- see schema/key_generation.hpp ---
+  int64_t generation_ = 0;
+  bool is_rekeying_ = false;
+  std::string key_form_;                     // of the last whole publication; empty: unknown
+  std::optional<std::string> next_key_form_; // of the first one of this task, until it is whole
   std::optional<comparison> comparison_;
   std::optional<routine<void>> watching_; // once the output is compared
   connect::topic_descriptions descriptions_;

@@ -245,6 +245,31 @@ class Outputs(ViewWorld):
         described = json.dumps(self.ok("topic", "columns", "shop.totals", "--output", "json").json())
         self.assertRegex(described, r'"name": "shop".*"text".*"name": "n".*"integer".*"key"')
 
+    def test_a_select_knows_only_the_columns_of_its_output(self):
+        self.sales(a=1)
+        self.insert(SUMS)
+        self.await_results("totals", {"a": {"n": 1}})
+        self.fails(1, "has no column 'N'", "sql", "SELECT n FROM totals WHERE N IS NULL")
+
+    def test_it_refuses_an_output_that_keeps_replaced_results(self):
+        self.sales(a=1)
+        self.ok("topic", "create", "totals")
+        self.fails(1, "(?s)must keep the latest result.*cleanup.policy=compact", "sql", SUMS)
+
+    def test_its_topics_follow_a_shorter_erasure_bound_of_an_input(self):
+        self.sales(a=1)
+        view = self.insert(SUMS)
+        self.await_results("totals", {"a": {"n": 1}})
+        self.end([view])
+        self.ok("topic", "alter", "sales", "-c", "max.compaction.lag.ms=2000")
+        self.put("sales", [("b", {"shop": "b", "n": "secret"})])
+        self.insert(SUMS)
+        self.await_condition("sql-totals", "stalled")
+        self.put("sales", [("b", None)])
+        self.await_condition("sql-totals", "running")
+        self.until(lambda: "secret" not in str(self.records("sql-totals._reports.changelog")), "the reports have lost the value")
+        self.assertRegex(self.ok("topic", "describe", "totals").out.decode(), r"max\.compaction\.lag\.ms\D+(2000|2s)")
+
     def test_each_refusal_names_the_command_that_cures_it(self):
         self.ok("topic", "create", "sales", "-c", "retention.ms=1h")
         self.produce("sales", [{"shop": "a", "n": 1}])

@@ -7,6 +7,7 @@
 #include "services/sql/evaluator/operators.hpp"
 #include "services/sql/values/comparison.hpp"
 #include "services/sql/values/data_error.hpp"
+#include "services/types/number_text.hpp"
 
 #include <algorithm>
 #include <tuple>
@@ -51,16 +52,28 @@ void check_label(const expression& literal, const expression& column) {
 // In the other cases, the rules for fields without a description report such a constant, or compare it rightly as text.
 void check_unread_constant(const expression& literal, const expression& column, bool orders) {
   const auto family = family_of(column);
-  const char* example = family == type_family::number && !orders ? "-1234.5"
-                        : family == type_family::clock           ? "'21:30:00'"
-                        : family == type_family::interval        ? "'1 day 02:00:00'"
-                                                                 : nullptr;
+  const auto text = to_text(literal.evaluate({}));
+  const bool is_word =
+      text.find_first_not_of(" +-0123456789") == text.find_first_not_of(' ') && !text.empty();
+  const char* example = family == type_family::number && !orders     ? "-1234.5"
+                        : family == type_family::calendar && is_word ? "'2026-01-05', or current_date"
+                        : family == type_family::clock               ? "'21:30:00'"
+                        : family == type_family::interval            ? "'1 day 02:00:00'"
+                                                                     : nullptr;
   if (example != nullptr)
     throw refusal{literal.position,
                   joined(describe(literal.evaluate({})), " is no value of ",
                          column.label.empty() ? "the column" : column.label, ", which has the type ",
                          types::name_of(column.described->kind)),
                   joined("write one such as ", example, "; or cast the column with ::text to compare text")};
+}
+
+// Amounts of money compare as their text.
+void check_money_constant(const expression& column, const expression& other) {
+  if (column.of == type::member && column.described && column.described->name == "money" && other.is_constant
+      && !is_null(other.evaluate({})) && types::split_number(to_text(other.evaluate({}))))
+    throw refusal{other.position, "money compares only as the text that PostgreSQL prints for it",
+                  "write that text, such as '$1.00'; or convert the column with to_number"};
 }
 
 // Null unless one has all labels of the other, in the same order.
@@ -266,6 +279,8 @@ std::optional<typed_comparison> typed_comparison::find(const expression& left, c
     refuse_unknown_order(left);
     refuse_unknown_order(right);
   }
+  check_money_constant(left, right);
+  check_money_constant(right, left);
   const bool is_left =
       family_of(left) != type_family::none
       && !(family_of(left) == type_family::text && family_of(right) == type_family::enumeration);

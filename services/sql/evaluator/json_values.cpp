@@ -310,6 +310,14 @@ bool fit_json_constants(expressions& operands, const expression_compiler& compil
   return true;
 }
 
+void fit_json_alternatives(expressions& alternatives, const expression_compiler& compiler) {
+  if (std::ranges::none_of(alternatives, may_be_json_tree)) return;
+  for (auto& each : alternatives)
+    if (const auto text = each.of == type::literal ? to_text(each.evaluate({})) : "";
+        begins_json_tree(text) && try_json(text))
+      each = compiler.compile({syntax::kind::cast, "json", {{syntax::kind::string, text}}, each.position});
+}
+
 expression compile_json_function(const syntax& node, expressions arguments,
                                  const expression_compiler& compiler) {
   if (!node.name.starts_with("to_")) return compile_builder(node, std::move(arguments), compiler);

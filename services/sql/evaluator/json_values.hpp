@@ -33,6 +33,8 @@ expression cast_to_json(expression of, bool sorts, const expression_compiler& co
 // If one of them is_json(), the string constants among them become JSON. Returns whether one is.
 // Beside a list that is an array of PostgreSQL, '{a,b}' becomes such a list.
 bool fit_json_constants(expressions& operands, const expression_compiler& compiler);
+// Beside one that may_be_json_tree(), a string constant that is a JSON object or array becomes that.
+void fit_json_alternatives(expressions& alternatives, const expression_compiler& compiler);
 
 // Between commas. "array" is ARRAY[...].
 inline constexpr std::string_view json_functions =

@@ -426,6 +426,7 @@ expression choice_among(expressions& alternatives, const expression_compiler& co
   fit_mixed_types(alternatives, compiler);
   fit_time_constants(alternatives, compiler.zone());
   const bool has_json = fit_json_constants(alternatives, compiler);
+  if (!ordered) fit_json_alternatives(alternatives, compiler);
   expression out{.described = common_description(alternatives, ordered),
                  .integer_bits = integer_bits_of(alternatives)};
   out.of = unify(alternatives, compiler);

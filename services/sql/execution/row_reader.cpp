@@ -230,7 +230,10 @@ bool row_reader::is_absence_expected(size_t slot) const {
     const auto& other = source_.fields[i];
     if (other.from != absent.from) continue;
     const bool encloses = std::ranges::mismatch(other.path, absent.path).in1 == other.path.end();
-    if (found_[i] ? are_similar(other.path, absent.path) : encloses && other.is_tested_for_null) return true;
+    if (found_[i]
+            ? (absent.has_alternative || !refuses_unknown_names_) && are_similar(other.path, absent.path)
+            : encloses && other.is_tested_for_null)
+      return true;
   }
   return absent.is_guess && !absent.use.is_in_using;
 }

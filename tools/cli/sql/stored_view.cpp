@@ -78,7 +78,7 @@ client::result<size_t> check_output(const client::cluster& cluster, const std::s
         joined("topic ", target, " has records that this view has not written, and it would delete them"),
         joined("insert into another topic; or, to replace those records, run: ",
                hand_over_command(target, owner)));
-  if (client::has_retention(topic))
+  if (!is_table(topic))
     return client::with_remedy(ec::invalid_config,
                                joined("topic ", target, " must keep the latest result of each key"),
                                command_for("topic alter", target, "-c cleanup.policy=compact"));
