@@ -174,8 +174,8 @@ s3_failure s3_client::explain(const s3_call& call, const s3_reply& reply,
   const auto& keys = login.credentials;
   const auto status = reply.answer.status;
   auto refusal = read_s3_refusal(reply.answer, options_.endpoint.region());
-  // A page of another server may repeat the headers in any encoding.
-  if (refusal.code.empty()) refusal.brief.body.clear();
+  // A page of another server may repeat the headers in any encoding, and a session's token is secret.
+  if (refusal.code.empty() && !keys.session_token.empty()) refusal.brief.body.clear();
   const auto message =
       reply.action + ": " + refusal.brief.summary({keys.access_key, keys.secret_key, keys.session_token});
   const auto blocking = [&](std::string_view remedy) {

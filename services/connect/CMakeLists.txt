@@ -11,6 +11,7 @@ target_include_directories(pessoa_connect_state PUBLIC $<BUILD_INTERFACE:${CMAKE
 pessoa_library(pessoa_connect_runtime PLANTED
   SOURCES
     runtime/context.cpp
+    runtime/cut_gate.cpp
     runtime/cut_placement.cpp
     runtime/cut_steps.cpp
     runtime/cut_writer.cpp

@@ -4,6 +4,7 @@ pessoa_library(pessoa_lake_format PRECOMPILED pessoa_cli_headers
     avro_file.cpp
     manifest.cpp
     merge_plan.cpp
+    record_resolver.cpp
     record_rows.cpp
     scalars.cpp
     schema_evolution.cpp
@@ -29,12 +30,14 @@ pessoa_library(pessoa_lake PRECOMPILED pessoa_cli_headers
     lake.cpp
     lake_command.cpp
     lake_reports.cpp
+    misfits.cpp
     parquet_loader.cpp
     rest_catalog.cpp
     spill_file.cpp
     table.cpp
     table_comparison.cpp
     table_content.cpp
+    table_upkeep.cpp
     table_writer.cpp
   LINK pessoa_lake_format pessoa_connectors
   PRIVATE_LINK ${CMAKE_DL_LIBS})

@@ -124,8 +124,9 @@ result<void> read_avro_file(std::string_view file, const std::function<result<vo
   PESSOA_TRY(const auto marker, in.take(marker_bytes));
   const auto& codec = properties["avro.codec"];
   if (codec != "deflate" && codec != "null" && !codec.empty())
-    return damaged_avro("it is compressed with " + codec
-                        + "; set the table's write.avro.compression-codec to gzip");
+    return damaged_avro(
+        "it is compressed with " + codec
+        + "; set the table's write.avro.compression-codec and write.manifest.compression-codec to gzip");
   PESSOA_TRY(const auto schema,
              pessoa::registry::parse_schema(pessoa::registry::schema_format::avro,
                                             R"({"type":"array","items":)" + properties["avro.schema"] + '}'));

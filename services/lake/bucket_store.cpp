@@ -13,8 +13,10 @@ constexpr size_t range_bytes_max = 16 << 20;
 
 class s3_files final : public file_store {
 public:
-  s3_files(std::shared_ptr<connect::s3_bucket> client, const std::string& location, s3_headers encryption)
-      : client_(std::move(client)), location_(location), encryption_(std::move(encryption)) {
+  s3_files(std::shared_ptr<connect::s3_bucket> client, const std::string& location, s3_headers encryption,
+           bool is_conditional)
+      : client_(std::move(client)), location_(location), encryption_(std::move(encryption)),
+        is_conditional_(is_conditional) {
     if (const auto slash = location.find('/', std::string_view{"s3://"}.size()); slash != std::string::npos)
       prefix_ = location.substr(slash + 1) + '/';
   }
@@ -22,11 +24,17 @@ public:
   [[nodiscard]] std::string location() const override { return location_; }
 
   result<bool> create(const std::string& name, std::string_view content) override {
-    return put(name, content, {"If-None-Match", "*"});
+    PESSOA_TRY(const auto reply,
+               put(name, content, is_conditional_ ? s3_headers{{"If-None-Match", "*"}} : s3_headers{}));
+    if (reply.lacks_key)
+      return connect::blocked(connect::outcome_of(reply).error().message,
+                              "check url, addressing and the setting to");
+    return is_stored(reply);
   }
   result<bool> replace(const std::string& name, std::string_view content,
                        const stored_file& before) override {
-    return put(name, content, {"If-Match", before.tag});
+    PESSOA_TRY(const auto reply, put(name, content, {{"If-Match", before.tag}}));
+    return reply.lacks_key ? false : is_stored(reply);
   }
 
   result<std::optional<stored_file>> read(const std::string& name) override {
@@ -40,7 +48,7 @@ public:
     while (!into.empty()) {
       const auto size = std::min(into.size(), range_bytes_max);
       PESSOA_TRY(const auto reply, client_->read(prefix_ + name, static_cast<uint64_t>(position), size));
-      if (reply.lacks_key) return connect::unavailable(path_of(name) + " does not exist");
+      if (reply.lacks_key) return error{ec::not_found, path_of(name) + " does not exist"};
       PESSOA_CHECK(connect::outcome_of(reply));
       if (reply.answer.body.size() < size)
         return connect::unavailable(path_of(name) + " is shorter than the table says");
@@ -69,14 +77,14 @@ public:
 
 private:
   // A failure costs all that is staged, so the request is repeated.
-  result<bool> put(const std::string& name, std::string_view content,
-                   std::pair<std::string, std::string> condition) {
-    auto headers = encryption_;
-    headers.push_back(std::move(condition));
+  result<s3_reply> put(const std::string& name, std::string_view content, s3_headers headers) {
+    headers.append_range(encryption_);
     headers.emplace_back("Content-Type", "application/octet-stream");
-    PESSOA_TRY(const auto reply,
-               client_->put(prefix_ + name, std::move(headers), content, upload_retries_time_max));
-    if (reply.answer.status == 412 || reply.lacks_key) return false;
+    return client_->put(prefix_ + name, std::move(headers), content, upload_retries_time_max);
+  }
+
+  static result<bool> is_stored(const s3_reply& reply) {
+    if (reply.answer.status == 412) return false;
     PESSOA_CHECK(connect::outcome_of(reply));
     return true;
   }
@@ -84,13 +92,15 @@ private:
   std::shared_ptr<connect::s3_bucket> client_;
   std::string location_, prefix_;
   s3_headers encryption_;
+  bool is_conditional_;
 };
 
 } // namespace
 
 std::shared_ptr<file_store> make_bucket_store(std::shared_ptr<connect::s3_bucket> client,
-                                              const std::string& location, s3_headers encryption) {
-  return std::make_shared<s3_files>(std::move(client), location, std::move(encryption));
+                                              const std::string& location, s3_headers encryption,
+                                              bool is_conditional) {
+  return std::make_shared<s3_files>(std::move(client), location, std::move(encryption), is_conditional);
 }
 
 } // namespace pessoa::lake

@@ -38,6 +38,8 @@ public:
   virtual result<std::optional<table_metadata>> commit(const table_metadata& base, const json& updates) = 0;
   // After each commit, and in each interval: lets readers find the newest version.
   virtual result<void> announce(const table_metadata& /*newest*/) { return {}; }
+  // Deletes old versions that it would keep otherwise. False: there were none.
+  virtual result<bool> make_room(const table_metadata& /*newest*/) { return false; }
 };
 
 // Commits by creating the file vN.metadata.json. Only the newest few of these files stay.

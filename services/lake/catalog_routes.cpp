@@ -48,6 +48,10 @@ program::page_reply list_namespaces(const std::string& query, const std::vector<
   for (const auto* each : all)
     if (const auto& space = each->place().space(); space.starts_with(parent))
       children.insert(split_at(space.substr(0, space.find('.', parent.size())), '.'));
+  const auto is_parent = [&parent](const auto* each) { return each->place().space() + '.' == parent; };
+  if (children.empty() && std::ranges::none_of(all, is_parent))
+    return error_reply(404, "NoSuchNamespaceException",
+                       "there is no namespace " + parent.substr(0, parent.size() - 1));
   return json_reply({{"namespaces", children}});
 }
 

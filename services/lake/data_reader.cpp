@@ -136,10 +136,10 @@ result<void> read_rows(const table& of, const data_file& file, const fields& col
   PESSOA_TRY(const auto name, of.name_of(file.path));
   std::string whole(
       file.bytes <= small_file_bytes ? static_cast<size_t>(std::max<int64_t>(file.bytes, 0)) : 0, '\0');
-  if (!whole.empty()) PESSOA_CHECK(of.store().read_range(name, 0, whole));
+  if (!whole.empty()) PESSOA_CHECK(of.read_range(name, 0, whole));
   result<void> fetched;
   const auto fetch = [&](int64_t position, std::span<char> into) {
-    if (whole.empty()) return (fetched = of.store().read_range(name, position, into)).ok();
+    if (whole.empty()) return (fetched = of.read_range(name, position, into)).ok();
     return whole.copy(into.data(), into.size(), static_cast<size_t>(position)) == into.size();
   };
   try {

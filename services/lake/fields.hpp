@@ -35,6 +35,7 @@ struct field {
   bool is_required = false;
   bool is_json = false;     // a string with any JSON value
   std::vector<field> parts; // a record's fields, a list's element, or a map's key and value
+  std::string comment = {}; // that another writer has given it
 
   [[nodiscard]] bool is_nested() const { return kind >= type_kind::record; }
   friend bool operator==(const field&, const field&) = default;

@@ -45,7 +45,8 @@ public:
 
   result<void> create(fields columns, const json& properties) override {
     PESSOA_TRY(auto names, store_->list(""));
-    std::erase_if(names, [](const std::string& name) { return name[name.rfind('/') + 1] == '.'; });
+    std::erase_if(
+        names, [](const std::string& name) { return name[name.rfind('/') + 1] == '.' || name == hint_name; });
     if (!names.empty()) {
       PESSOA_TRY(const auto versions, list_versions());
       if (!versions.empty()) return {};
@@ -69,7 +70,9 @@ public:
     log.push_back({{"metadata-file", base.path}, {"timestamp-ms", base.document.at("last-updated-ms")}});
     while (std::ssize(log) > versions_kept)
       log.erase(log.begin());
-    PESSOA_TRY(const bool is_created, store_->create(name, json_io::print(next.document)));
+    const auto text = json_io::print(next.document);
+    next.bytes = text.size();
+    PESSOA_TRY(const bool is_created, store_->create(name, text));
     if (!is_created) return std::optional<table_metadata>{};
     // The name may have been free because its version was deleted. The base was then deleted before it.
     PESSOA_TRY(const auto before, read_version(base.number));
@@ -85,10 +88,19 @@ public:
       PESSOA_TRY(const bool is_written, raise_hint(number));
       PESSOA_TRY(const auto versions, list_versions());
       if (versions.empty()) return {};
-      if (is_written && *versions.rbegin() <= number) return delete_old_versions(versions, number);
+      if (is_written && *versions.rbegin() <= number)
+        return delete_versions(versions, number - versions_kept);
       number = *versions.rbegin();
     }
     return connect::unavailable("another writer keeps changing " + store_->path_of(hint_name));
+  }
+
+  // The version before the newest stays, because the newest one's writer may be about to check it.
+  result<bool> make_room(const table_metadata& newest) override {
+    PESSOA_CHECK(announce(newest));
+    PESSOA_TRY(const auto versions, list_versions());
+    PESSOA_CHECK(delete_versions(versions, newest.number - 1));
+    return !versions.empty() && *versions.begin() < newest.number - 1;
   }
 
 private:
@@ -111,7 +123,7 @@ private:
     PESSOA_TRY(const auto file, store_->read(version_name(number)));
     if (!file) return std::optional<table_metadata>{};
     return std::optional{table_metadata{json_io::try_parse<json>(file->content),
-                                        store_->path_of(version_name(number)), number}};
+                                        store_->path_of(version_name(number)), number, file->content.size()}};
   }
 
   // False: another writer came between.
@@ -128,9 +140,9 @@ private:
   }
 
   // The oldest first, which commit() relies on.
-  result<void> delete_old_versions(const std::set<int64_t>& versions, int64_t newest) {
+  result<void> delete_versions(const std::set<int64_t>& versions, int64_t first_kept) {
     for (const auto number : versions)
-      if (number < newest - versions_kept) PESSOA_CHECK(store_->remove(version_name(number)));
+      if (number < first_kept) PESSOA_CHECK(store_->remove(version_name(number)));
     return {};
   }
 

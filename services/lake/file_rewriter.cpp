@@ -9,7 +9,8 @@
 namespace pessoa::lake {
 
 result<void> rewrite_files(table& of, table_content& content, const std::vector<std::string>& paths,
-                           const row_layout& from, const row_layout& to, const table_options& options) {
+                           const row_layout& from, const row_layout& to, const table_options& options,
+                           const field_defaults& defaults) {
   std::optional<data_writer> writer;
   const auto finish = [&]() -> result<void> {
     PESSOA_TRY(const auto written, writer->finish(of.store()));
@@ -31,7 +32,7 @@ result<void> rewrite_files(table& of, table_content& content, const std::vector<
     const auto& source = content.files().at(path);
     const row_visitor copy = [&](int64_t position, row& values) -> result<void> {
       if (source.is_dead(position)) return {};
-      if (&from != &to) to.migrate(from, values, migrated);
+      if (&from != &to) to.migrate(from, values, migrated, defaults);
       if (!writer) writer.emplace(to.columns(), of.new_name("data/", ".parquet"), source.file->partition);
       writer->add(&from != &to ? migrated : values);
       if (writer->buffered_bytes() < group_bytes_max(options)) return {};

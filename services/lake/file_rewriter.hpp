@@ -23,7 +23,9 @@ inline bool is_full(const data_writer& file, const table_options& options) {
 }
 
 // Replaces files of one partition with as few as their live rows need. `from` is the layout that their rows are read in.
+// Unless `to` is the same object, they are migrated, with `defaults`.
 result<void> rewrite_files(table& of, table_content& content, const std::vector<std::string>& paths,
-                           const row_layout& from, const row_layout& to, const table_options& options);
+                           const row_layout& from, const row_layout& to, const table_options& options,
+                           const field_defaults& defaults = {});
 
 } // namespace pessoa::lake

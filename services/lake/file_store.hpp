@@ -32,6 +32,7 @@ public:
                                const stored_file& before) = 0;
   // None: it does not exist.
   virtual result<std::optional<stored_file>> read(const std::string& name) = 0;
+  // Error also: not_found.
   virtual result<void> read_range(const std::string& name, int64_t position, std::span<char> into) = 0;
   // All names with this beginning, in any order.
   virtual result<std::vector<std::string>> list(const std::string& prefix) = 0;

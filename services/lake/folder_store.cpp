@@ -41,7 +41,7 @@ public:
   result<void> read_range(const std::string& name, int64_t position, std::span<char> into) override {
     const auto path = root_ / name;
     const kj::AutoCloseFd file{::open(path.c_str(), O_RDONLY | O_CLOEXEC)};
-    if (file.get() < 0 && errno == ENOENT) return connect::unavailable(path.string() + " does not exist");
+    if (file.get() < 0 && errno == ENOENT) return error{ec::not_found, path.string() + " does not exist"};
     if (file.get() >= 0) errno = connect::read_fully(file, position, into);
     return errno == 0 ? result<void>{} : connect::file_failure("cannot read", path);
   }

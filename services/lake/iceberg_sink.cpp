@@ -1,6 +1,7 @@
 #include "services/lake/iceberg_sink.hpp"
 
 #include "client/scan.hpp"
+#include "client/worker/erasure_bound.hpp"
 #include "schema/base/crypto.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
@@ -34,11 +35,16 @@ table_options read_table_options(connect::settings& given) {
   table_options out{.rewrites_deletes = given.choice("deletes", {"position", "rewrite"}) == "rewrite",
                     .does_upkeep = !given.has("upkeep") || given.flag("upkeep"),
                     .has_select = given.has("select"),
+                    .keeps_misfits = given.flag("keep_misfits"),
+                    .stops_at_bad_records =
+                        given.choice("on_bad_record", {"stop", "skip", "dead-letter"}) == "stop",
                     .file_bytes_max = given.bytes("file_size", 64 << 20, 64 << 10, size_t{1} << 30U),
                     .rewrite_bytes_max = given.bytes("rewrite_limit", 256 << 20, 0, size_t{1} << 60U)};
-  const auto kept = program::parse_duration(given.text("keep_snapshots", "1h"));
-  if (kept) out.keep_snapshots = *kept;
-  if (!kept) given.refuse("keep_snapshots", R"(must be a time with its unit, such as "7d")");
+  if (given.has("keep_snapshots")) {
+    const auto kept = program::parse_duration(given.text("keep_snapshots"));
+    if (kept) out.keep_snapshots = *kept;
+    if (!kept) given.refuse("keep_snapshots", R"(must be a time with its unit, such as "7d")");
+  }
   if (!given.has("partition_by")) return out;
   const auto text = given.text("partition_by");
   const auto open = text.find('(');
@@ -73,11 +79,9 @@ public:
   explicit iceberg_sink(connect::settings& given)
       : topics_(given.texts("topics")), lake_(given), options_(read_table_options(given)),
         interval_(given.duration("interval", 60s)), skips_gaps_(given.flag("skip_gaps")),
-        token_(given.secret("serve_token")) {
-    const auto selected = connect::read_select_effects(given);
-    drops_keys_ = selected.drops_keys;
+        token_(given.secret("serve_token")), selected_(connect::read_select_effects(given)) {
     if (!given.has("value")) descriptions_.emplace(given);
-    if (selected.changes_values) describe_selection_ = connect::read_selection_describer(given);
+    if (selected_.changes_values) describe_selection_ = connect::read_selection_describer(given);
     if (interval_ < 10ms) given.refuse("interval", "must be at least 10ms");
     if (token_ && lake_.has_catalog())
       given.refuse("serve_token", "cannot stand beside catalog, which readers use instead");
@@ -101,6 +105,12 @@ public:
   }
   lake& tables() { return lake_; }
 
+  result<row_rules> rules_for(const table& of, const client::topic_info& topic) {
+    PESSOA_CHECK(check_kind(of, topic));
+    PESSOA_TRY(auto types, find_types(topic.name));
+    return row_rules{std::move(types), options_.keeps_misfits};
+  }
+
   result<void> check_kind(const table& of, const client::topic_info& topic) const {
     // Else a forgotten setting would publish the columns and rows that it has kept out.
     if (!options_.has_select && !of.metadata().property(selected_property).empty())
@@ -112,7 +122,10 @@ public:
     return connect::blocked(
         joined("the table ", name_for_people(topic.name),
                has_latest ? " has the latest row of each key" : " has all records", ", and topic ",
-               topic.name, has_latest ? " is no longer read as a table" : " is now compacted"),
+               topic.name,
+               has_latest                    ? " is no longer read as a table"
+               : client::is_compacted(topic) ? " is now compacted"
+                                             : " is now read as a table"),
         "restore the topic's cleanup.policy and the setting select, or write to a new table");
   }
 
@@ -159,19 +172,26 @@ public:
     return std::optional{start};
   }
 
+  void note_writers(connect::record_writers writers) override { writers_ = std::move(writers); }
+
+  // The records before a refused one may be staged, and are then passed over when they come again.
   result<connect::rejections> write(const connect::sink_batch& batch) override {
     const auto& topic = batch.of.topic.name;
     PESSOA_TRY(auto* to, find_open(topic));
-    if (to->positions.try_emplace(batch.of.index, batch.from).first->second != batch.from)
-      return find_open({}).error();
+    const auto staged = to->positions.try_emplace(batch.of.index, batch.from).first->second;
+    if (staged < batch.from || staged > batch.next) return find_open({}).error();
     connect::rejections refused;
     for (size_t i = 0; i < batch.records.size(); ++i)
       if (auto why = why_unstorable(batch.records[i], to->writer->is_keyed()); !why.empty())
         refused.push_back({i, std::move(why)});
     if (!refused.empty()) return refused;
-    to->positions[batch.of.index] = batch.next;
+    PESSOA_CHECK(change(topic, [&](table_writer& writer) -> result<void> {
+      PESSOA_TRY(refused, writer.stage(batch, writers_, staged));
+      return {};
+    }));
+    to->positions[batch.of.index] =
+        refused.empty() ? batch.next : batch.records[*refused.front().index].offset;
     to->skipped_to.erase(batch.of.index);
-    PESSOA_CHECK(change(topic, [&batch](table_writer& writer) { return writer.stage(batch); }));
     PESSOA_CHECK(bound_memory(topic));
     return refused;
   }
@@ -180,9 +200,12 @@ public:
     PESSOA_TRY(auto* to, find_open(topic));
     const auto skipped_to = std::exchange(to->skipped_to, {});
     return change(topic, [&](table_writer& writer) -> result<void> {
-      if (const auto present = cluster_->topic(topic)) PESSOA_CHECK(check_kind(writer.target(), *present));
+      if (const auto present = cluster_->topic(topic)) {
+        PESSOA_CHECK(check_kind(writer.target(), *present));
+        follow_erasure_bound(writer, *present);
+      }
       for (const auto& [index, skipped] : skipped_to)
-        PESSOA_CHECK(writer.stage({skipped.first, skipped.second, skipped.second, {}}));
+        PESSOA_CHECK(writer.stage({skipped.first, skipped.second, skipped.second, {}}, {}, 0));
       return writer.commit();
     });
   }
@@ -216,7 +239,8 @@ public:
     return with_checked_metadata(topic, [&]() -> result<std::string> {
       PESSOA_TRY(const auto found, lake_.table_of(table_name_of(topic)));
       PESSOA_TRY(const bool exists, found->open(topic));
-      if (!exists || !is_keyed(partition.topic) || found->live_files().empty()) return std::string{};
+      if (!exists || (takes_own && !is_keyed(partition.topic)) || found->live_files().empty())
+        return std::string{};
       return takes_own ? partition.topic.id : find_foreign_id(found->offsets(), partition.topic);
     });
   }
@@ -227,7 +251,9 @@ public:
     PESSOA_TRY(const auto id, find_topic_of_rows(partition, asked_id == partition.topic.id));
     if (id.empty()) return std::optional<connect::kept_rows>{};
     const auto place = "the table " + name_for_people(partition.topic.name);
-    return std::optional{connect::kept_rows{place, "delete " + place, "delete " + place}};
+    connect::kept_rows rows{place, "delete " + place, "delete " + place};
+    if (!is_keyed(partition.topic)) rows.harm = "whose offsets would occur again";
+    return std::optional{rows};
   }
 
   // -- serving ---
@@ -258,9 +284,7 @@ private:
     std::map<int32_t, std::pair<connect::sink_partition, int64_t>> skipped_to = {};
   };
 
-  [[nodiscard]] bool is_keyed(const client::topic_info& topic) const {
-    return client::is_compacted(topic) && !drops_keys_;
-  }
+  [[nodiscard]] bool is_keyed(const client::topic_info& topic) const { return selected_.is_table(topic); }
 
   [[nodiscard]] std::string name_for_people(const std::string& topic) const {
     const auto name = table_name_of(topic);
@@ -284,7 +308,8 @@ private:
       PESSOA_TRY(const auto starts, find_log_starts(topic));
       PESSOA_CHECK(found->create(topic.name, first_columns(),
                                  {{rows_property, is_keyed(topic) ? latest_rows : all_rows},
-                                  {starts_property, encode_offsets(starts)}}));
+                                  {starts_property, encode_offsets(starts)},
+                                  {dead_since_property, no_dead_rows}}));
     }
     PESSOA_CHECK(check_kind(*found, topic));
     PESSOA_CHECK(check_missing_partitions(found->offsets(), topic));
@@ -292,33 +317,41 @@ private:
     PESSOA_TRY(auto writer, table_writer::open(
                                 std::move(found), options_,
                                 [this, name = topic.name] { return find_types(name); }, events_));
+    follow_erasure_bound(*writer, topic);
     open_[topic.name].writer = std::move(writer);
     return {};
   }
 
-  // The runtime judges the replaced topic of a keyed table.
+  static void follow_erasure_bound(table_writer& writer, const client::topic_info& topic) {
+    if (writer.is_keyed())
+      writer.set_erasure_bound(std::chrono::milliseconds{client::erasure_bound_ms(topic)});
+  }
+
+  // The runtime judges a replaced topic.
   result<void> check_appended_topic(const table& of, const client::topic_info& topic) {
     const auto former_id = find_foreign_id(of.offsets(), topic);
-    if (is_keyed(topic) || former_id.empty()) return {};
-    const auto place = "the table " + name_for_people(topic.name);
-    if (client::check_topic(former_id, topic).is == client::position_fate::unknown_copy)
-      return connect::blocked(joined("topic ", topic.name, " was restored from a backup without a cut, so ",
-                                     place, " may have its records already"),
-                              "write to a new table, or restore a backup that has a cut");
-    events_.warnings.push_back(joined("topic ", topic.name, " was deleted and created again: ", place,
-                                      " keeps the rows of the former one, and their offsets occur again"));
-    return {};
+    if (is_keyed(topic) || former_id.empty()
+        || client::check_topic(former_id, topic).is != client::position_fate::unknown_copy)
+      return {};
+    return connect::blocked(joined("topic ", topic.name,
+                                   " was restored from a backup without a cut, so the table ",
+                                   name_for_people(topic.name), " may have its records already"),
+                            "write to a new table, or restore a backup that has a cut");
   }
 
   result<topic_types> find_types(const std::string& topic) {
     if (!descriptions_) return topic_types{};
     PESSOA_TRY(auto found, descriptions_->find(topic, true));
     std::ranges::move(found.warnings, std::back_inserter(events_.warnings));
-    topic_types types{found.records, found.is_from_registry || found.publisher.starts_with("connector ")
-                                         || found.publisher == "command"};
+    topic_types types{found.records,
+                      found.is_from_registry || found.publisher.starts_with("connector ")
+                          || found.publisher == "command",
+                      {},
+                      found.is_from_registry};
     if (!describe_selection_ || !found.records) return types;
     auto selected = describe_selection_(topic, *found.records);
-    return topic_types{std::move(selected.results), types.is_json_exact, std::move(selected.computed)};
+    return topic_types{std::move(selected.results), types.is_json_exact, std::move(selected.computed),
+                       types.is_from_registry};
   }
 
   result<table_offsets> find_log_starts(const client::topic_info& topic) const {
@@ -352,6 +385,7 @@ private:
     PESSOA_TRY(auto* to, find_open(topic));
     const auto outcome = connect::without_exceptions(
         [&] { return with_checked_metadata(topic, [&] { return call(*to->writer); }); });
+    events_.warnings.append_range(to->writer->take_warnings());
     if (!outcome) *to = {.failure = outcome.error()};
     return outcome;
   }
@@ -415,7 +449,9 @@ private:
   std::chrono::milliseconds interval_;
   bool skips_gaps_;
   std::optional<connect::secret> token_;
-  bool drops_keys_ = false, is_public_ = true;
+  connect::select_effects selected_;
+  connect::record_writers writers_; // of the next batch
+  bool is_public_ = true;
   std::optional<connect::input_descriptions> descriptions_; // none: the setting value reshapes the records
   connect::selection_describer describe_selection_;         // empty: select keeps the values
   std::optional<client::cluster> cluster_;
@@ -427,8 +463,9 @@ private:
 
 lake& lake_of(connect::sink& destination) { return dynamic_cast<iceberg_sink&>(destination).tables(); }
 
-result<void> check_table_kind(connect::sink& destination, const table& of, const client::topic_info& topic) {
-  return dynamic_cast<iceberg_sink&>(destination).check_kind(of, topic);
+result<row_rules> find_row_rules(connect::sink& destination, const table& of,
+                                 const client::topic_info& topic) {
+  return dynamic_cast<iceberg_sink&>(destination).rules_for(of, topic);
 }
 
 std::unique_ptr<connect::sink> make_iceberg_sink(connect::settings& given) {

@@ -66,10 +66,11 @@ lake::lake(connect::settings& given) : root_(read_root(given)), space_(given.tex
   const bool uses_catalog = given.has("catalog");
   if (root_.starts_with(s3_scheme) || uses_catalog) {
     const auto bucket = root_.starts_with(s3_scheme) ? bucket_in(root_) : no_bucket;
-    clients_[bucket] = std::make_shared<connect::s3_bucket>(given, bucket);
+    clients_[bucket] = std::make_shared<connect::s3_bucket>(given, bucket, metadata_bytes_max);
     encryption_ = connect::read_encryption(given);
     s3_settings_ = given;
-    for (const auto& [setting, property] : {std::pair{"url", "s3.endpoint"}, {"region", "s3.region"}})
+    for (const auto& [setting, property] :
+         {std::pair{"url", "s3.endpoint"}, {"region", "s3.region"}, {"region", "client.region"}})
       if (given.has(setting)) reader_properties_[property] = given.text(setting);
     if (given.has("url") && given.text("addressing", "path") == "path")
       reader_properties_["s3.path-style-access"] = "true";
@@ -83,7 +84,7 @@ lake::lake(connect::settings& given) : root_(read_root(given)), space_(given.tex
 
 std::shared_ptr<connect::s3_bucket> lake::client_of(const std::string& bucket) {
   auto& client = clients_[bucket];
-  if (!client) client = std::make_shared<connect::s3_bucket>(*s3_settings_, bucket);
+  if (!client) client = std::make_shared<connect::s3_bucket>(*s3_settings_, bucket, metadata_bytes_max);
   return client;
 }
 
@@ -91,7 +92,7 @@ result<std::shared_ptr<file_store>> lake::store_at(const std::string& location) 
   const auto normal = normal_location(location);
   if (normal.starts_with(file_scheme)) return make_folder_store(normal.substr(file_scheme.size()));
   if (normal.starts_with(s3_scheme))
-    return make_bucket_store(client_of(bucket_in(normal)), normal, encryption_);
+    return make_bucket_store(client_of(bucket_in(normal)), normal, encryption_, !has_catalog());
   return connect::blocked("the catalog keeps the table in " + location
                               + ", and the sink can write only folders and S3",
                           "give its place in the setting to");

@@ -40,7 +40,7 @@ constexpr std::array setting_flags{
     setting_flag{"interval", "--interval", "The time between commits (60s)"},
     setting_flag{"partition_by", "--partition-by", "day(COLUMN) or hour(COLUMN) (not partitioned)"},
     setting_flag{"keep_snapshots", "--keep-snapshots",
-                 "How long readers can use a snapshot that was replaced (1h)"}};
+                 "How long readers can use a snapshot that was replaced (the table's property, or 1h)"}};
 
 // As TOML would read it, but without quotation marks. Secrets stay out of the list of processes.
 pessoa::result<void> add_setting(const std::string& text, setting_entries& into) {
@@ -143,6 +143,7 @@ result<connect::config_file> make_sink(const program::console& term, lake_option
   config.commands[command_for("connect reset FILE", o.common.name, "--yes")] = own("reset", " --yes");
   config.commands[command_for("connect acknowledge FILE", o.common.name)] = own("acknowledge", "");
   config.commands["with skip_gaps = true"] = "with -c skip_gaps=true";
+  config.commands["with keep_misfits = true"] = "with -c keep_misfits=true";
   config.commands["with rewrite_limit = "] = "with -c rewrite_limit=";
   config.commands["use their settings, or"] = "use their settings, give this sink another --name, or";
   auto added = connect::add_connector({"", "sink", o.common.name, std::move(given)}, "sink", types,

@@ -58,6 +58,7 @@ json comparison_as_json(const std::string& topic, const std::string& location, c
           {"doubled", tally_as_json(found.doubled)},
           {"changed", tally_as_json(found.changed)},
           {"extra", tally_as_json(found.extra)},
+          {"misfits", tally_as_json(found.misfits)},
           {"lostOffsets", found.lost_offsets},
           {"notCompared",
            {{"rowsWithoutRecords", found.without_records},
@@ -74,11 +75,15 @@ std::string comparison_as_text(const std::string& topic, const comparison& found
   for (const auto& [word, tally] : {std::pair{"missing", &found.missing},
                                     {"doubled", &found.doubled},
                                     {"changed", &found.changed},
-                                    {"extra", &found.extra}})
+                                    {"extra", &found.extra},
+                                    {"with a value in _rest", &found.misfits}})
     if (tally->count > 0)
       out += joined("  ", word, ": ", rows(tally->count),
                     tally->count > tally->examples.size() ? ", such as " : ", at ",
                     printable(program::join(tally->examples, "; ")), '\n');
+  if (found.misfits.count > 0)
+    out += "  try: delete the table to have it filled again; or, if _rest is meant, give the setting "
+           "keep_misfits\n";
   if (found.lost_offsets > 0)
     out += joined("  lost: offsets that the topic has removed before the table got them: ",
                   program::format_count(found.lost_offsets), '\n');
@@ -108,8 +113,8 @@ result<bool> verify_table(program::console& term, const client::cluster& cluster
   if (!exists)
     return client::with_remedy(ec::not_found, "topic " + name + " has no table there",
                                "check --to, or run the sink first");
-  PESSOA_CHECK(check_table_kind(*destination, *found, topic));
-  PESSOA_TRY(const auto outcome, compare_table(cluster, of, topic, *found, memory_bytes));
+  PESSOA_TRY(const auto rules, find_row_rules(*destination, *found, topic));
+  PESSOA_TRY(const auto outcome, compare_table(cluster, of, topic, *found, rules, memory_bytes));
   if (reports != nullptr) reports->push_back(comparison_as_json(name, found->store().location(), outcome));
   if (reports == nullptr) term.write(comparison_as_text(name, outcome));
   term.flush();

@@ -1,5 +1,6 @@
 #include "services/lake/record_rows.hpp"
 
+#include "schema/base/crypto.hpp"
 #include "schema/base/json_string.hpp"
 #include "schema/base/text.hpp"
 #include "schema/row_headers.hpp"
@@ -8,6 +9,7 @@
 #include <algorithm>
 #include <array>
 #include <functional>
+#include <map>
 #include <set>
 
 namespace pessoa::lake {
@@ -37,20 +39,32 @@ void make_null(row& values, size_t size) {
 
 bool fill_cell(const field& of, const json_value& value, cell& into, std::string& rest);
 
+// None if the object has that field too.
+std::optional<size_t> find_in_other_case(const fields& all, const json_value& object, const std::string& name,
+                                         const row& filled) {
+  const auto index = find_field(all, name);
+  return index && filled[*index].is_null
+                 && !std::ranges::contains(object.children, all[*index].name, &json_value::name)
+             ? index
+             : std::nullopt;
+}
+
 // Appends what does not fit as an object, and returns false then. Members mostly come in the order of their fields.
+// The last of a repeated member counts, as in SQL.
 bool fill_fields(const fields& all, const std::vector<bool>& skipped, const json_value& object, row& into,
                  std::string& rest) {
   const auto begin = rest.size();
   std::string remainder;
   size_t next = 0;
   for (const auto& member : object.children) {
-    if (member.is == json_kind::null) continue;
-    const auto index = next < all.size() && all[next].name == member.name ? next : index_of(all, member.name);
+    auto index = next < all.size() && all[next].name == member.name ? next : index_of(all, member.name);
+    if (!index && member.is != json_kind::null) index = find_in_other_case(all, object, member.name, into);
     remainder.clear();
-    if (index && (skipped.empty() || !skipped[*index]) && into[*index].is_null) {
+    if (index && (skipped.empty() || !skipped[*index])) {
       next = *index + 1;
       if (fill_cell(all[*index], member, into[*index], remainder)) continue;
     } else {
+      if (member.is == json_kind::null) continue;
       append_json(remainder, member);
     }
     rest += rest.size() == begin ? '{' : ',';
@@ -65,7 +79,11 @@ bool fill_fields(const fields& all, const std::vector<bool>& skipped, const json
 // A list or a map with a misfit keeps what fits, and is repeated whole in `rest`.
 bool fill_cell(const field& of, const json_value& value, cell& into, std::string& rest) {
   into.is_null = true;
-  if (value.is == json_kind::null) return true;
+  // As in SQL, empty text is NULL in every other type.
+  if (value.is == json_kind::null
+      || (value.is == json_kind::string && value.text.empty() && of.kind != type_kind::string
+          && of.kind != type_kind::binary))
+    return true;
   bool is_complete = false;
   if (!of.is_nested()) {
     is_complete = read_scalar(of, value, into) == fit::exact;
@@ -79,13 +97,13 @@ bool fill_cell(const field& of, const json_value& value, cell& into, std::string
     into.parts.resize(width * value.children.size());
     is_complete = true;
     std::string unused;
-    std::set<std::string_view> keys;
+    std::map<std::string_view, const json_value*> last_by_key;
+    if (of.kind == type_kind::map)
+      for (const auto& child : value.children)
+        last_by_key[child.name] = &child;
     size_t size = 0;
     for (const auto& child : value.children) {
-      if (of.kind == type_kind::map && !keys.insert(child.name).second) {
-        is_complete = false;
-        continue;
-      }
+      if (of.kind == type_kind::map && last_by_key.at(child.name) != &child) continue;
       if (of.kind == type_kind::map) into.parts[size].set_text(child.name);
       size += width;
       is_complete = fill_cell(of.parts.back(), child, into.parts[size - 1], unused) && is_complete;
@@ -96,15 +114,19 @@ bool fill_cell(const field& of, const json_value& value, cell& into, std::string
   return is_complete;
 }
 
-json_value cell_to_json(const field& of, const cell& value) {
+// For the field `to`, which may be null. Text becomes its own bytes.
+json_value cell_to_json(const field& of, const cell& value, const field* to) {
   if (value.is_null) return {};
+  if (to != nullptr && to->kind == type_kind::binary && of.kind == type_kind::string && !of.is_json)
+    return {.is = json_kind::string, .text = to_base64(value.text)};
   if (!of.is_nested()) return scalar_to_json(of, value);
   json_value out{.is = of.kind == type_kind::list ? json_kind::array : json_kind::object};
   for (size_t i = 0; i < value.parts.size(); ++i) {
     if (of.kind == type_kind::map && i % 2 == 0) continue;
     if (of.kind == type_kind::record && value.parts[i].is_null) continue;
     const auto& part = of.kind == type_kind::record ? of.parts[i] : of.parts.back();
-    out.children.push_back(cell_to_json(part, value.parts[i]));
+    const auto target = to != nullptr ? index_of(to->parts, part.name) : std::nullopt;
+    out.children.push_back(cell_to_json(part, value.parts[i], target ? &to->parts[*target] : nullptr));
     if (of.kind != type_kind::list)
       out.children.back().name = of.kind == type_kind::map ? value.parts[i - 1].text : part.name;
   }
@@ -156,6 +178,21 @@ bool is_reserved_name(std::string_view name) {
   return reserved.contains(lower) || lower.starts_with("_day_of_") || lower.starts_with("_hour_of_");
 }
 
+std::optional<size_t> find_field(const fields& all, std::string_view name) {
+  if (const auto index = index_of(all, name)) return index;
+  const auto lower = lower_case(name);
+  const auto found = std::ranges::find_if(all, [&lower](const field& each) {
+    return each.name.size() == lower.size() && lower_case(each.name) == lower;
+  });
+  return found == all.end() ? std::nullopt : std::optional{static_cast<size_t>(found - all.begin())};
+}
+
+bool holds_exactly(const field& of, const json_value& value) {
+  cell unused;
+  std::string rest;
+  return fill_cell(of, value, unused, rest);
+}
+
 void parsed_record::assign(const client::received& from) {
   record = &from;
   auto text = from.value.value_or("");
@@ -173,10 +210,14 @@ std::string why_unstorable(const client::received& record, bool is_keyed) {
   return {};
 }
 
-void add_needed_columns(const parsed_record& from, fields& columns) {
+bool has_fields(const fields& columns) {
+  return !std::ranges::all_of(columns, is_reserved_name, &field::name);
+}
+
+void add_needed_columns(const parsed_record& from, bool keeps_misfits, fields& columns) {
   const auto& record = *from.record;
-  const std::array needs{!from.object, record.key && !is_utf8(*record.key),
-                         !is_calendar_time(record.timestamp_ms)};
+  const std::array needs{!from.object && (keeps_misfits || !has_fields(columns)),
+                         record.key && !is_utf8(*record.key), !is_calendar_time(record.timestamp_ms)};
   if (!record.value || std::ranges::count(needs, true) == 0) return;
   const auto all = optional_columns();
   for (size_t i = 0; i < all.size(); ++i)
@@ -262,7 +303,8 @@ row_layout::outcome row_layout::fill(const parsed_record& from, row& into) const
   return into[*rest_].is_null ? outcome::complete : outcome::has_rest;
 }
 
-void row_layout::migrate(const row_layout& before, row& from, row& into) const {
+void row_layout::migrate(const row_layout& before, row& from, row& into,
+                         const field_defaults& defaults) const {
   make_null(into, columns_.size());
   json_value rest, object{.is = json_kind::object};
   if (const auto& stored = from[*before.rest_]; !stored.is_null)
@@ -277,10 +319,11 @@ void row_layout::migrate(const row_layout& before, row& from, row& into) const {
       std::swap(into[*index], from[i]);
       continue;
     }
-    object.children.push_back(cell_to_json(column, from[i]));
+    object.children.push_back(cell_to_json(column, from[i], index ? &columns_[*index] : nullptr));
     object.children.back().name = column.name;
   }
   merge_rest(before.columns_, object, std::move(rest));
+  add_defaults(object, defaults);
   fill_members(object, into);
 }
 

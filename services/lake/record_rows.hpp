@@ -1,6 +1,7 @@
-// Turns records into rows. No value is lost: what fits no column goes into `_rest`, in the shape of the record. Pure.
+// Turns records into rows. What fits no column goes into `_rest`, in the shape of the record; see misfits.hpp. Pure.
 #pragma once
 
+#include "services/lake/record_resolver.hpp"
 #include "services/lake/results.hpp"
 #include "services/lake/scalars.hpp"
 
@@ -22,6 +23,9 @@ inline constexpr const char *value_column = "_value", *key_bytes_column = "_key_
 [[nodiscard]] fields first_columns();
 // No member of a value gets a column of such a name, in any case.
 [[nodiscard]] bool is_reserved_name(std::string_view name);
+// The field of this name, or else of this name in another case, since Iceberg's readers take those for one.
+[[nodiscard]] std::optional<size_t> find_field(const fields& all, std::string_view name);
+[[nodiscard]] bool holds_exactly(const field& of, const json_value& value);
 
 // A record, with its value parsed once.
 struct parsed_record {
@@ -36,8 +40,10 @@ struct parsed_record {
 
 // The reason why no row can hold the record; empty if one can.
 [[nodiscard]] std::string why_unstorable(const client::received& record, bool is_keyed);
-// Adds those of the sink's optional columns that the record needs, without ids.
-void add_needed_columns(const parsed_record& from, fields& columns);
+// Adds those of the sink's optional columns that the record needs, without ids. A table with fields gets the one for
+// values that are no objects only if it keeps misfits.
+void add_needed_columns(const parsed_record& from, bool keeps_misfits, fields& columns);
+[[nodiscard]] bool has_fields(const fields& columns);
 
 class row_layout {
 public:
@@ -49,8 +55,9 @@ public:
   enum class outcome : uint8_t { complete, has_rest, lacks_column };
   // With lacks_column the row is unusable, and add_needed_columns() helps. Requires: the record has a value.
   outcome fill(const parsed_record& from, row& into) const;
-  // A row of another layout. Values of a changed column, and those in `_rest`, are fitted again.
-  void migrate(const row_layout& before, row& from, row& into) const;
+  // A row of another layout. Values of a changed column, and those in `_rest`, are fitted again. `defaults` are for
+  // fields that `before` lacks.
+  void migrate(const row_layout& before, row& from, row& into, const field_defaults& defaults = {}) const;
 
   // -- of a row ---
   struct origin {
@@ -62,7 +69,6 @@ public:
   // The columns that origin_of() needs.
   [[nodiscard]] row_layout origin_layout() const;
   [[nodiscard]] size_t rest_index() const { return *rest_; }
-  [[nodiscard]] bool is_own(size_t column) const { return is_own_[column]; }
 
 private:
   explicit row_layout(fields columns);

@@ -28,7 +28,7 @@ std::string read_url(connect::settings& given, const std::string& key, const std
 class rest_session {
 public:
   rest_session(connect::settings& given, request_signer sign)
-      : client_(given), sign_(std::move(sign)), url_(read_url(given, "catalog", "")),
+      : client_(given, metadata_bytes_max), sign_(std::move(sign)), url_(read_url(given, "catalog", "")),
         warehouse_(given.text("warehouse", "")),
         token_url_(read_url(given, "login.token_url", url_ + "/v1/oauth/tokens")),
         client_id_(given.text("login.client_id", "")), scope_(given.text("login.scope", "catalog")),
@@ -46,8 +46,10 @@ public:
     return send_to(*base_ + path, body);
   }
 
-  [[nodiscard]] error failure(const std::string& what, const http_response& answer) const {
-    return client_.failure("the catalog " + what, answer, "check catalog, warehouse and namespace");
+  [[nodiscard]] error failure(const std::string& what, const http_response& answer,
+                              const char* advice = "") const {
+    return client_.failure("the catalog " + what, answer,
+                           joined("check catalog, warehouse and namespace", advice));
   }
 
 private:
@@ -110,7 +112,8 @@ private:
         const auto answer,
         client_.send({"POST", token_url_, {{"Content-Type", "application/x-www-form-urlencoded"}}, form}));
     if (!answer.succeeded())
-      return client_.failure("no token was issued for the catalog", answer, "check the setting login");
+      return client_.failure("no token was issued for the catalog", answer,
+                             R"(check the setting login; Polaris needs login.scope = "PRINCIPAL_ROLE:ALL")");
     const auto issued = json_io::try_parse<json>(answer.body);
     if (!issued.is_object() || !issued.value("access_token", json{}).is_string())
       return connect::blocked("the answer of login.token_url has no access_token", "check the setting login");
@@ -154,11 +157,14 @@ public:
                  {"stage-create", false}};
     request["schema"]["schema-id"] = 0;
     request["properties"]["format-version"] = "2";
+    request["properties"]["write.metadata.delete-after-commit.enabled"] = "true";
     if (!location_.empty()) request["location"] = location_;
     PESSOA_TRY(const auto space, session_->send(tables_path_.substr(0, tables_path_.rfind('/'))));
     if (space.status == 404)
       PESSOA_CHECK(post("cannot create the namespace of ", "namespaces", {{"namespace", levels_}}));
-    return post("cannot create ", tables_path_, request);
+    return post("cannot create ", tables_path_, request,
+                location_.empty() ? "; some catalogs, such as Glue, need the table's place in the setting to"
+                                  : "");
   }
 
   result<std::optional<table_metadata>> commit(const table_metadata& base, const json& updates) override {
@@ -182,10 +188,12 @@ public:
   }
 
 private:
-  result<void> post(const char* failure, const std::string& path, const json& request) {
+  result<void> post(const char* failure, const std::string& path, const json& request,
+                    const char* advice = "") {
     PESSOA_TRY(const auto answer, session_->send(path, &request));
-    return answer.succeeded() || answer.status == 409 ? result<void>{}
-                                                      : session_->failure(failure + full_name_, answer);
+    return answer.succeeded() || answer.status == 409
+               ? result<void>{}
+               : session_->failure(failure + full_name_, answer, advice);
   }
 
   [[nodiscard]] result<std::optional<table_metadata>> read_table(const char* failure,
@@ -194,7 +202,8 @@ private:
     if (!answer.succeeded()) return session_->failure(failure + full_name_, answer);
     if (!body.is_object() || !body.contains("metadata"))
       return connect::unavailable("the catalog's answer about " + full_name_ + " has no metadata");
-    return std::optional{table_metadata{std::move(body["metadata"]), body.value("metadata-location", "")}};
+    return std::optional{table_metadata{std::move(body["metadata"]), body.value("metadata-location", ""), 0,
+                                        answer.body.size()}};
   }
 
   std::shared_ptr<rest_session> session_;

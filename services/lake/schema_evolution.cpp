@@ -18,6 +18,7 @@ using json_values = std::vector<const json_value*>;
 
 // An object with more names is a map by ids or the like, and deeper nesting makes readers slow.
 constexpr size_t inferred_fields_max = 1000, struct_fields_max = 100, inferred_depth_max = 8;
+constexpr int32_t small_quotient_scale = 28;
 
 field json_text(const std::string& name) { return {.name = name, .is_json = true}; }
 
@@ -25,10 +26,7 @@ std::string type_for_people(const field& of) { return of.is_json ? "JSON text" :
 
 // Spark and Trino refuse two names that differ only in case.
 bool is_free_name(const fields& siblings, const std::string& name, bool is_column) {
-  const auto lower = lower_case(name);
-  return !name.empty() && !(is_column && is_reserved_name(name))
-         && std::ranges::none_of(siblings,
-                                 [&lower](const field& each) { return lower_case(each.name) == lower; });
+  return !name.empty() && !(is_column && is_reserved_name(name)) && !find_field(siblings, name);
 }
 
 // Before the sink's own columns.
@@ -78,6 +76,8 @@ void change_type(field& current, field wanted, const std::string& path, std::vec
     wanted.id = current.id;
   else if (current.id != 0)
     retyped.push_back(joined(path, " from ", type_for_people(current), " to ", type_for_people(wanted)));
+  wanted.name = current.name;
+  wanted.comment = current.comment;
   current = std::move(wanted);
 }
 
@@ -132,10 +132,21 @@ field described_field(const std::string& name, const types::data_type& type) {
   }
 }
 
+// The type that holds the values of both, since older rows keep theirs; or else `wanted`.
+field common_type(const field& current, field wanted, bool is_from_registry) {
+  if (current.kind == type_kind::binary && wanted.kind == type_kind::string && !wanted.is_json
+      && is_from_registry)
+    return current;
+  if (current.kind != type_kind::decimal || wanted.kind != type_kind::decimal) return wanted;
+  const auto scale = std::max(current.scale, wanted.scale);
+  const auto precision = scale + std::max(current.precision - current.scale, wanted.precision - wanted.scale);
+  return precision <= precision_max ? field{wanted.name, type_kind::decimal, 0, precision, scale} : wanted;
+}
+
 // A field that has left the description stays, with the values of older rows.
-void follow_field(fields& siblings, const field& wanted, const std::string& prefix,
+void follow_field(fields& siblings, const field& wanted, const std::string& prefix, bool is_from_registry,
                   std::vector<std::string>& retyped) {
-  const auto index = index_of(siblings, wanted.name);
+  const auto index = find_field(siblings, wanted.name);
   if (!index || (prefix.empty() && is_reserved_name(wanted.name))) {
     if (is_free_name(siblings, wanted.name, prefix.empty())) add_field(siblings, wanted, prefix.empty());
     return;
@@ -143,18 +154,29 @@ void follow_field(fields& siblings, const field& wanted, const std::string& pref
   auto& current = siblings[*index];
   if (current.is_nested() && current.kind == wanted.kind) {
     for (const auto& part : wanted.parts)
-      follow_field(current.parts, part, prefix + current.name + '.', retyped);
-  } else if (!can_promote(wanted, current)) {
-    change_type(current, wanted, prefix + current.name, retyped);
+      follow_field(current.parts, part, prefix + current.name + '.', is_from_registry, retyped);
+  } else if (const auto common = common_type(current, wanted, is_from_registry);
+             !can_promote(common, current)) {
+    change_type(current, common, prefix + current.name, retyped);
   }
 }
 
+// Of this name, or else the first of this name in another case. Null if there is none.
+const types::described_column* find_described(const topic_types& types, const std::string& name) {
+  if (!types.description) return nullptr;
+  if (const auto* exact = types.description->find(name)) return exact;
+  const auto& all = types.description->columns;
+  const auto found =
+      std::ranges::find(all, lower_case(name), [](const auto& each) { return lower_case(each.name); });
+  return found == all.end() ? nullptr : &*found;
+}
+
 bool is_inferred(const topic_types& types, const std::string& name) {
-  if (!types.description) return true;
-  const auto* described = types.description->find(name);
-  if (described == nullptr) return types.description->is_open;
+  const auto* described = find_described(types, name);
+  if (described == nullptr) return true;
   const bool is_computed = types.computed.contains(name);
-  if (described->type.kind == types::data_kind::decimal) return is_computed && !described->type.scale;
+  if (described->type.kind == types::data_kind::decimal)
+    return (is_computed || types.is_from_registry) && !described->type.scale;
   return described->type.kind == types::data_kind::json && (is_computed || !types.is_json_exact);
 }
 
@@ -166,12 +188,12 @@ bool is_computed_decimal(const topic_types& types, const std::string& name) {
   return described != nullptr && described->type.kind == types::data_kind::decimal && !described->type.scale;
 }
 
-// A column that is a decimal or a double already keeps its type.
+// A column that is a decimal, a double or text already keeps its type.
 void follow_computed_decimal(schema_draft& draft, const std::string& name) {
-  const auto index = index_of(draft.columns, name);
-  const auto kind = index ? draft.columns[*index].kind : type_kind::string;
-  if (kind != type_kind::decimal && kind != type_kind::float64)
-    follow_field(draft.columns, {name, type_kind::decimal, 0, precision_max, inferred_scale}, "",
+  const auto index = find_field(draft.columns, name);
+  const auto kind = index ? draft.columns[*index].kind : type_kind::int64;
+  if (kind != type_kind::decimal && kind != type_kind::float64 && kind != type_kind::string)
+    follow_field(draft.columns, {name, type_kind::decimal, 0, precision_max, inferred_scale}, "", false,
                  draft.retyped);
 }
 
@@ -189,9 +211,8 @@ bool holds(const field& of, const json_value& value) {
   return read_scalar(of, value, unused) != fit::none;
 }
 
-// An instant would lose another offset.
-bool is_in_utc(std::string_view time) {
-  return time.ends_with('Z') || time.ends_with("+00:00") || time.ends_with("+00");
+bool holds_all(const field& of, const json_values& values) {
+  return std::ranges::all_of(values, [&of](const auto* each) { return holds_exactly(of, *each); });
 }
 
 json_values of_kind(const json_values& values, json_kind kind) {
@@ -244,35 +265,61 @@ field wider_number(field type, const json_values& values) {
 
 class inference {
 public:
-  inference(schema_draft& draft, bool may_retype)
-      : retyped_(draft.retyped), may_retype_(may_retype), field_count_(count_fields(draft.columns)) {}
+  inference(schema_draft& draft, inference_rules rules)
+      : retyped_(draft.retyped), rules_(rules), field_count_(count_fields(draft.columns)) {}
 
   // `values` are those of one member.
   void follow(fields& siblings, const json_values& values, const std::string& prefix, size_t depth) {
     const auto& name = values.front()->name;
     if (depth == 0 && is_reserved_name(name)) return;
-    if (const auto index = index_of(siblings, name))
+    if (const auto index = find_field(siblings, name))
       return widen(siblings[*index], values, prefix + name, depth);
     if (field_count_ >= inferred_fields_max || (depth > 0 && siblings.size() >= struct_fields_max)
         || !is_free_name(siblings, name, depth == 0))
       return;
-    if (auto added = infer(name, values, depth)) {
+    auto added = infer(name, values, depth);
+    if (!added && !rules_.keeps_misfits) added = json_text(name);
+    if (added) {
       add_field(siblings, std::move(*added), depth == 0);
       ++field_count_;
     }
   }
 
   void follow_decimal(field& current, const json_values& values) {
-    const field wanted{current.name, type_kind::decimal, 0, precision_max, quotient_scale};
-    const auto needs_scale = [&](const auto* each) { return !holds(current, *each) && holds(wanted, *each); };
-    if (current.kind == type_kind::decimal && std::ranges::any_of(values, needs_scale))
-      retype(current, wanted, wanted.name);
+    for (const auto scale : {quotient_scale, small_quotient_scale}) {
+      const field wanted{current.name, type_kind::decimal, 0, precision_max, scale};
+      const auto needs_scale = [&](const auto* each) {
+        return scale == quotient_scale
+                   ? !holds(current, *each) && holds(wanted, *each)
+                   : !rules_.keeps_misfits && !holds_exactly(current, *each) && holds_exactly(wanted, *each);
+      };
+      if (current.kind == type_kind::decimal && current.scale < scale
+          && std::ranges::any_of(values, needs_scale))
+        retype(current, wanted, wanted.name);
+    }
+  }
+
+  // Makes text of the innermost fields that cannot hold these values. An element cannot be JSON text, so its list then is.
+  void fall_back_to_text(field& current, const json_values& values, const std::string& path,
+                         bool is_element) {
+    if (holds_all(current, values)) return;
+    if (current.kind == type_kind::list)
+      fall_back_to_text(current.parts.front(), elements_of(values), path, true);
+    if (current.kind == type_kind::record)
+      for (const auto& member : members_of(values))
+        if (const auto index = find_field(current.parts, member.front()->name))
+          fall_back_to_text(current.parts[*index], member, path + '.' + member.front()->name, false);
+    if (holds_all(current, values)) return;
+    const bool is_nested = current.is_nested() || !holds_all(field{}, values);
+    if (!is_nested || !is_element)
+      retype(current, is_nested ? json_text(current.name) : field{current.name}, path);
   }
 
 private:
   void retype(field& current, const field& wanted, const std::string& path) {
     auto unchanged = current;
-    change_type(may_retype_ || can_promote(current, wanted) ? current : unchanged, wanted, path, retyped_);
+    change_type(rules_.may_retype || can_promote(current, wanted) ? current : unchanged, wanted, path,
+                retyped_);
   }
 
   void widen(field& current, const json_values& values, const std::string& path, size_t depth) {
@@ -296,8 +343,7 @@ private:
     if (wanted != current) retype(current, wanted, path);
   }
 
-  // By the kind of most values, so that an odd "n/a" or an empty cell does not make a column of numbers text.
-  // None while the values show no type, as [] and {} do.
+  // By the kind of most values that are not empty. None while the values show no type, as [] and {} do.
   std::optional<field> infer(const std::string& name, const json_values& values, size_t depth) {
     std::map<json_kind, size_t> counts;
     for (const auto* each : values)
@@ -309,9 +355,7 @@ private:
     if (kind == json_kind::string && counts[kind] > 0)
       std::erase_if(typical, [](const auto* each) { return each->text.empty(); });
     const auto all_fit = [&typical](const field& type) {
-      return std::ranges::all_of(typical, [&](const auto* each) {
-        return holds(type, *each) && (type.kind != type_kind::instant || is_in_utc(each->text));
-      });
+      return std::ranges::all_of(typical, [&](const auto* each) { return holds(type, *each); });
     };
     if (kind == json_kind::boolean) return field{name, type_kind::boolean};
     if (kind == json_kind::string) {
@@ -343,7 +387,7 @@ private:
   }
 
   std::vector<std::string>& retyped_;
-  bool may_retype_;
+  inference_rules rules_;
   size_t field_count_;
 };
 
@@ -352,9 +396,14 @@ private:
 void follow_description(schema_draft& draft, const topic_types& types) {
   if (!types.description) return;
   for (const auto& each : types.description->columns) {
-    if (is_inferred(types, each.name)) continue;
+    // Of two names that differ only in case, one has the column.
+    const auto index = find_field(draft.columns, each.name);
+    if (is_inferred(types, each.name)
+        || (index && find_described(types, draft.columns[*index].name) != &each))
+      continue;
     if (!is_computed_decimal(types, each.name))
-      follow_field(draft.columns, described_field(each.name, each.type), "", draft.retyped);
+      follow_field(draft.columns, described_field(each.name, each.type), "", types.is_from_registry,
+                   draft.retyped);
     else
       follow_computed_decimal(draft, each.name);
   }
@@ -362,15 +411,23 @@ void follow_description(schema_draft& draft, const topic_types& types) {
 }
 
 void follow_values(schema_draft& draft, const topic_types& types, const json_values& objects,
-                   bool may_retype) {
-  inference rules{draft, may_retype};
-  for (const auto& member : members_of(objects)) {
+                   inference_rules rules) {
+  inference of_values{draft, rules};
+  const auto members = members_of(objects);
+  for (const auto& member : members) {
     const auto& name = member.front()->name;
-    if (is_inferred(types, name)) rules.follow(draft.columns, member, "", 0);
-    if (const auto index = index_of(draft.columns, name); index && is_computed_decimal(types, name))
-      rules.follow_decimal(draft.columns[*index], member);
+    if (is_inferred(types, name)) of_values.follow(draft.columns, member, "", 0);
+    if (const auto index = find_field(draft.columns, name); index && is_computed_decimal(types, name))
+      of_values.follow_decimal(draft.columns[*index], member);
   }
   drop_ambiguous_fields(draft.columns);
+  if (rules.keeps_misfits) return;
+  for (const auto& member : members) {
+    const auto& name = member.front()->name;
+    const auto index = is_reserved_name(name) ? std::nullopt : find_field(draft.columns, name);
+    if (index && (is_inferred(types, name) || is_computed_decimal(types, name)))
+      of_values.fall_back_to_text(draft.columns[*index], member, name, false);
+  }
 }
 
 } // namespace pessoa::lake

@@ -1,23 +1,12 @@
 // Chooses a table's columns, from its topic's description or else from its records. Pure. docs/reference/connectors/iceberg-sink.md
 #pragma once
 
-#include "services/lake/scalars.hpp"
-#include "services/types/description.hpp"
+#include "services/lake/record_resolver.hpp"
 
-#include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
 namespace pessoa::lake {
-
-struct topic_types {
-  std::optional<types::record_description> description;
-  // Queries and loads call a column json if they do not know its type. Such a column is inferred.
-  bool is_json_exact = false;
-  // The columns that the sink's select computes. Those of json, or of numbers without a scale, are inferred.
-  std::set<std::string> computed = {};
-};
 
 // Columns on their way to a new schema. New fields have the id 0, and so has a field whose type cannot be promoted.
 struct schema_draft {
@@ -27,9 +16,13 @@ struct schema_draft {
 };
 
 void follow_description(schema_draft& draft, const topic_types& types);
-// Adds and widens the columns that the description leaves open, so that they hold these objects. If it may not retype,
-// `retyped` says what it would have done.
+struct inference_rules {
+  bool may_retype = true;     // else `retyped` says what it would have done
+  bool keeps_misfits = false; // else a column that meets a value of another type becomes text
+};
+
+// Adds and widens the columns that the description leaves open, so that they hold these objects.
 void follow_values(schema_draft& draft, const topic_types& types,
-                   const std::vector<const json_value*>& objects, bool may_retype);
+                   const std::vector<const json_value*>& objects, inference_rules rules);
 
 } // namespace pessoa::lake

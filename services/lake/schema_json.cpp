@@ -64,7 +64,7 @@ json schema_to_json(const fields& columns) {
   for (const auto& each : columns) {
     list.push_back(
         {{"id", each.id}, {"name", each.name}, {"required", each.is_required}, {"type", type_to_json(each)}});
-    if (each.is_json) list.back()["doc"] = json_doc;
+    if (each.is_json || !each.comment.empty()) list.back()["doc"] = each.is_json ? json_doc : each.comment;
   }
   return {{"type", "struct"}, {"fields", std::move(list)}};
 }
@@ -75,7 +75,9 @@ result<fields> schema_from_json(const json& schema) {
     auto& added = out.emplace_back(
         field{.name = each.at("name"), .id = each.at("id"), .is_required = each.at("required")});
     PESSOA_CHECK(read_type(each.at("type"), added));
-    added.is_json = added.kind == type_kind::string && each.contains("doc") && each.at("doc") == json_doc;
+    if (!each.contains("doc") || !each.at("doc").is_string()) continue;
+    added.is_json = added.kind == type_kind::string && each.at("doc") == json_doc;
+    if (!added.is_json) added.comment = each.at("doc");
   }
   return out;
 }

@@ -1,6 +1,8 @@
 #include "services/lake/table.hpp"
 
+#include "client/worker/cluster_access.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/base/printable.hpp"
 #include "schema/base/result.hpp"
 
 #include <algorithm>
@@ -36,10 +38,6 @@ error unreadable_file(const std::string& path, const error& why) {
   if (!why.hint.empty() && why.code == ec::invalid_config) return why;
   return connect::blocked(path + " cannot be read: " + why.message,
                           "restore that file, or roll the table back");
-}
-
-std::vector<json> snapshots_of(const table_metadata& metadata) {
-  return metadata.document.value("snapshots", std::vector<json>{});
 }
 
 } // namespace
@@ -86,6 +84,10 @@ result<void> table::create(const std::string& topic, fields columns, json proper
 
 result<table_metadata> table::load_again() {
   PESSOA_TRY(auto loaded, catalog_->load());
+  // A new table needs an empty place.
+  if (!loaded && metadata_.property(commits_property) == "files")
+    for (const auto& name : std::exchange(uncommitted_, {}))
+      PESSOA_CHECK(remove_unused(name));
   if (!loaded || loaded->document.at("table-uuid") != metadata_.document.at("table-uuid"))
     return connect::unavailable("the table in " + store_->location() + " was dropped");
   return std::move(*loaded);
@@ -112,6 +114,12 @@ result<void> table::adopt(table_metadata newer) {
   if (metadata_.document.at("format-version") != 2)
     return connect::blocked("the table in " + store_->location() + " is no longer of format version 2",
                             "write to a new table");
+  if (metadata_.bytes > metadata_bytes_max / 8)
+    warn_once(
+        "size",
+        joined("the metadata of the table in ", store_->location(), " has ", metadata_.bytes >> 20U,
+               " MiB, and the sink can load at most ", metadata_bytes_max >> 20U,
+               " MiB from S3 or a catalog; expire its snapshots sooner, or raise the setting interval"));
   PESSOA_TRY(columns_, schema_from_json(metadata_.schema()));
   PESSOA_TRY(specs_, metadata_.specs());
   PESSOA_TRY(offsets_, metadata_.offsets());
@@ -142,11 +150,26 @@ result<std::string> table::name_of(const std::string& path) const {
                           "rewrite the table's files, such as with Spark's rewrite_data_files");
 }
 
+// Another writer may have expired it just now.
+error table::missing_file(const std::string& path) const {
+  const auto newest = catalog_->load();
+  if (!newest) return newest.error();
+  if (!*newest || (*newest)->document != metadata_.document)
+    return connect::unavailable(path + " does not exist");
+  return connect::blocked(
+      path + " does not exist, although the table uses it",
+      "restore that file, roll the table back, or delete the table to have it filled again");
+}
+
+result<void> table::read_range(const std::string& name, int64_t position, std::span<char> into) const {
+  const auto read = store_->read_range(name, position, into);
+  return !read && read.error().code == ec::not_found ? missing_file(store_->path_of(name)) : read;
+}
+
 result<std::string> table::read_file(const std::string& path) const {
   PESSOA_TRY(const auto name, name_of(path));
   PESSOA_TRY(auto file, store_->read(name));
-  if (!file)
-    return connect::unavailable(path + " does not exist"); // another writer may have expired it just now
+  if (!file) return missing_file(path);
   return std::move(file->content);
 }
 
@@ -173,13 +196,13 @@ std::map<std::string, file_ptr> table::live_files() const {
 
 // -- commits ---
 
-std::string table::new_name(const char* folder, const char* extension) const {
-  return own_name(folder, metadata_.epoch(), world_.new_uuid(), extension);
+std::string table::new_name(const char* folder, const char* extension) {
+  return uncommitted_.emplace_back(own_name(folder, metadata_.epoch(), world_.new_uuid(), extension));
 }
 
 // The name is new, so a file that exists is from an attempt whose answer was lost.
 result<std::string> table::upload(const char* extension, int64_t epoch, std::string_view content) {
-  const auto name = own_name("metadata/", epoch, world_.new_uuid(), extension);
+  const auto name = uncommitted_.emplace_back(own_name("metadata/", epoch, world_.new_uuid(), extension));
   PESSOA_CHECK(store_->create(name, content));
   return store_->path_of(name);
 }
@@ -243,6 +266,7 @@ result<void> table::commit_as(const table_change& change, int64_t epoch) {
     PESSOA_CHECK(adopt(std::move(newer)));
   }
   if (committed->epoch() != epoch) return plan_again("another worker has taken over the table");
+  uncommitted_.clear();
   // The other attempts can no longer succeed, because their base is gone.
   for (auto& each : attempts) {
     if (committed->find_snapshot(each.snapshot_id) != nullptr) {
@@ -251,7 +275,7 @@ result<void> table::commit_as(const table_change& change, int64_t epoch) {
       continue;
     }
     for (const auto& path : each.written)
-      PESSOA_CHECK(store_->remove(name_of(path).value()));
+      PESSOA_CHECK(remove_unused(name_of(path).value()));
   }
   PESSOA_CHECK(adopt(std::move(*committed)));
   return announce();
@@ -318,14 +342,38 @@ result<table::attempt> table::prepare(const table_change& change, int64_t epoch,
   out.updates.push_back({{"action", "add-snapshot"}, {"snapshot", std::move(snapshot)}});
   out.updates.push_back(std::move(main));
   json properties{{offsets_property, offsets}, {epoch_property, std::to_string(epoch)}};
-  if (change.is_selected) properties[selected_property] = "true";
+  for (const auto& [name, value] : change.properties)
+    properties[name] = value;
   out.updates.push_back({{"action", "set-properties"}, {"updates", std::move(properties)}});
   return out;
 }
 
 // -- deleting files ---
 
-result<std::set<std::string>> table::names_used_by(const std::vector<json>& snapshots) {
+void table::warn_once(const std::string& subject, std::string text) {
+  if (warned_of_.insert(subject).second) warnings_.push_back(std::move(text));
+}
+
+bool table::may_delete_files() {
+  const auto protection = metadata_.protection();
+  if (!protection.empty())
+    warn_once("protection",
+              joined("the table in ", store_->location(), " has the property ", printable(protection),
+                     ", so its snapshots and their files, also those with deleted rows, stay until another "
+                     "program removes them"));
+  return protection.empty();
+}
+
+result<void> table::tolerate(result<void> outcome) {
+  if (outcome || !client::is_permanent(outcome.error())) return outcome;
+  warn_once("refusal", joined("unused files stay in ", store_->location(), ": ", outcome.error().message,
+                              "; if another program removes them, set upkeep = false"));
+  return {};
+}
+
+result<void> table::remove_unused(const std::string& name) { return tolerate(store_->remove(name)); }
+
+result<std::set<std::string>> table::used_names() {
   const auto note_entries = [this](const manifest& of) {
     auto& paths = paths_in_[of.path];
     for (const auto& entry : of.entries)
@@ -334,7 +382,10 @@ result<std::set<std::string>> table::names_used_by(const std::vector<json>& snap
   for (const auto& each : manifests_)
     if (!paths_in_.contains(each->path)) note_entries(*each);
   std::set<std::string> manifests, paths;
-  for (const auto& snapshot : snapshots) {
+  for (const auto* kind : {"statistics", "partition-statistics"})
+    for (const auto& each : metadata_.document.value(kind, json::array()))
+      paths.insert(each.at("statistics-path").get<std::string>());
+  for (const auto& snapshot : metadata_.document.value("snapshots", json::array())) {
     const std::string list = snapshot.at("manifest-list");
     if (!paths_in_.contains(list)) {
       PESSOA_TRY(auto listed, read_list(snapshot));
@@ -359,34 +410,42 @@ result<std::set<std::string>> table::names_used_by(const std::vector<json>& snap
 
 // The snapshots that are left decide, not the answer to the commit.
 result<void> table::expire(std::chrono::milliseconds age) {
+  if (!may_delete_files()) return {};
   const auto now_ms = world_.now_ms();
   const auto expired = metadata_.expired_snapshots(now_ms - age.count(), now_ms);
   if (expired.empty()) return {};
-  PESSOA_TRY(const auto used_before, names_used_by(snapshots_of(metadata_)));
+  PESSOA_TRY(const auto used_before, used_names());
   auto updates = json::array();
   for (const auto id : expired) // catalogs with Iceberg 1.8 or older take only one in each update
     updates.push_back({{"action", "remove-snapshots"}, {"snapshot-ids", json::array({id})}});
   auto answer = catalog_->commit(metadata_, updates);
+  if (!answer && answer.error().code != ec::disconnected) { // the store may be full
+    PESSOA_TRY(const bool has_room, catalog_->make_room(metadata_));
+    if (has_room) answer = catalog_->commit(metadata_, updates);
+  }
   if (!answer && answer.error().code != ec::disconnected) return answer.error();
   PESSOA_TRY(auto newer, answer&&* answer ? result<table_metadata>{std::move(**answer)} : load_again());
   PESSOA_CHECK(check_unchanged(newer));
   PESSOA_CHECK(adopt(std::move(newer)));
   PESSOA_CHECK(announce());
-  PESSOA_TRY(const auto used, names_used_by(snapshots_of(metadata_)));
+  if (!may_delete_files()) return {};
+  PESSOA_TRY(const auto used, used_names());
   for (const auto& name : used_before)
-    if (!used.contains(name) && epoch_of(name)) PESSOA_CHECK(store_->remove(name));
+    if (!used.contains(name)) PESSOA_CHECK(store_->remove(name));
   std::erase_if(paths_in_, [&](const auto& entry) { return !used.contains(name_of(entry.first).value()); });
   return {};
 }
 
 // No commit of an earlier epoch can succeed any more.
 result<void> table::remove_leftovers() {
-  PESSOA_TRY(const auto used, names_used_by(snapshots_of(metadata_)));
-  PESSOA_TRY(const auto names, store_->list(""));
-  for (const auto& name : names) {
+  if (!may_delete_files()) return {};
+  PESSOA_TRY(const auto used, used_names());
+  const auto names = store_->list("");
+  if (!names) return tolerate(names.error());
+  for (const auto& name : *names) {
     const bool is_temporary = name.starts_with("data/.writing-") || name.starts_with("metadata/.writing-");
     if (is_temporary || (epoch_of(name).value_or(INT64_MAX) < metadata_.epoch() && !used.contains(name)))
-      PESSOA_CHECK(store_->remove(name));
+      PESSOA_CHECK(remove_unused(name));
   }
   return {};
 }

@@ -13,6 +13,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace pessoa::lake {
@@ -26,7 +27,7 @@ struct table_change {
   int32_t last_column_id = 0;
   std::optional<partitioning> spec = {};
   std::optional<table_offsets> offsets = {};
-  bool is_selected = false; // its rows are the result of the setting `select`
+  std::map<std::string, std::string> properties = {};
 };
 
 // After any error, the object must be dropped: the next one plans from the table as it is.
@@ -47,16 +48,20 @@ public:
   result<void> claim();
   [[nodiscard]] bool is_claimed() const { return is_claimed_; }
   // A new name that has the epoch. `folder` ends with a slash.
-  [[nodiscard]] std::string new_name(const char* folder, const char* extension) const;
+  [[nodiscard]] std::string new_name(const char* folder, const char* extension);
   // Atomic, and at most once. Error also: unavailable, if the change no longer fits the table.
   result<void> commit(const table_change& change);
   result<void> announce() { return catalog_->announce(metadata_); }
 
-  // Drops the snapshots that were replaced so long ago, and deletes those of the sink's files that only they used.
+  // These two do nothing in a protected table.
+  // Drops the snapshots that were replaced so long ago, and deletes the files in the table's location that only they used.
   result<void> expire(std::chrono::milliseconds age);
   // Deletes the files of earlier epochs that no snapshot uses. Requires: is_claimed().
   result<void> remove_leftovers();
+  // Each is given once.
+  connect::notes take_warnings() { return std::exchange(warnings_, {}); }
 
+  [[nodiscard]] int64_t now_ms() const { return world_.now_ms(); }
   [[nodiscard]] const table_metadata& metadata() const { return metadata_; }
   [[nodiscard]] const fields& columns() const { return columns_; }
   [[nodiscard]] const std::vector<partitioning>& specs() const { return specs_; }
@@ -66,6 +71,8 @@ public:
   [[nodiscard]] std::map<std::string, file_ptr> live_files() const;
   // In the store. Error: blocked, for a file outside the table's location.
   result<std::string> name_of(const std::string& path) const;
+  // Of a file in the store. Error also: blocked, if it is missing although no other writer has changed the table.
+  result<void> read_range(const std::string& name, int64_t position, std::span<char> into) const;
 
 private:
   struct attempt;
@@ -80,11 +87,17 @@ private:
   result<std::string> upload(const char* extension, int64_t epoch, std::string_view content);
   result<void> check_conditional_writes();
 
+  [[nodiscard]] error missing_file(const std::string& path) const;
   result<std::string> read_file(const std::string& path) const;
   result<std::vector<manifest>> read_list(const json& snapshot) const;
   result<void> read_entries(manifest& into) const;
-  // The names of the manifest lists, manifests and live files of these snapshots.
-  result<std::set<std::string>> names_used_by(const std::vector<json>& snapshots);
+  // Of the manifest lists, manifests, live files and statistics of all snapshots.
+  result<std::set<std::string>> used_names();
+  bool may_delete_files();
+  result<void> remove_unused(const std::string& name);
+  // Turns a lasting refusal into a warning.
+  result<void> tolerate(result<void> outcome);
+  void warn_once(const std::string& subject, std::string text);
 
   std::unique_ptr<catalog> catalog_;
   store_maker make_store_;
@@ -98,6 +111,9 @@ private:
   json manifests_snapshot_;             // its id
   // By the path of a manifest list or a manifest: the paths in it.
   std::map<std::string, std::vector<std::string>> paths_in_;
+  std::vector<std::string> uncommitted_; // the names that it has given since its last commit
+  connect::notes warnings_;
+  std::set<std::string> warned_of_;
   bool is_claimed_ = false;
 };
 

@@ -2,6 +2,7 @@
 
 #include "client/scan.hpp"
 #include "schema/base/joined.hpp"
+#include "services/connect/command/description.hpp"
 #include "services/connect/runtime/input_transform.hpp"
 #include "services/connect/runtime/restored_topics.hpp"
 #include "services/lake/data_reader.hpp"
@@ -13,6 +14,7 @@
 #include <array>
 #include <cmath>
 #include <deque>
+#include <set>
 #include <span>
 #include <tuple>
 #include <utility>
@@ -86,8 +88,9 @@ void tally(row_tally& into, const compared_item& item) {
 class comparer {
 public:
   comparer(const client::cluster& cluster, const connect::definition& of, const client::topic_info& topic,
-           table& with, row_layout layout)
+           table& with, row_layout layout, const row_rules& rules)
       : cluster_(cluster), of_(of), topic_(topic), table_(with), layout_(std::move(layout)), content_(with),
+        resolver_(rules.types, layout_.columns()), keeps_misfits_(rules.keeps_misfits),
         is_keyed_(with.metadata().property(rows_property) == latest_rows),
         is_skipped_(layout_.columns().size()) {}
 
@@ -122,6 +125,7 @@ private:
       for (size_t i = 0; i < is_skipped_.size(); ++i) {
         const auto& column = layout_.columns()[i];
         const auto index = index_of(earlier, column.name);
+        if (index && earlier[*index].id != column.id) retyped_.insert(column.name);
         if (is_skipped_[i] || !index || !was_converted(earlier[*index], column)) continue;
         is_skipped_[i] = true;
         out_.converted_columns.push_back(column.name);
@@ -151,6 +155,11 @@ private:
     has_former_topic_ = has_former_topic(table_.offsets(), known);
     const auto foreign_id = find_foreign_id(table_.offsets(), known);
     is_stale_ = is_keyed_ && !foreign_id.empty() && !connect::continues_topic(known, foreign_id);
+    if (is_stale_) { // unless the user has acknowledged it
+      PESSOA_TRY(const auto stored, connect::read_committed_state(cluster_, of_.name));
+      const auto accepted = stored.positions.find(joined(connect::input_prefix, topic_.name));
+      is_stale_ = accepted == stored.positions.end() || !connect::continues_topic(known, accepted->second);
+    }
     return count;
   }
 
@@ -170,7 +179,9 @@ private:
         digest = mixed(digest, digest_of_cell(layout_.columns()[i], values[i]));
     const auto& rest = values[layout_.rest_index()];
     if (rest.is_null) return digest;
-    const auto parsed = pessoa::registry::parse_json_value(rest.text);
+    auto parsed = pessoa::registry::parse_json_value(rest.text);
+    if (parsed)
+      std::erase_if(parsed->children, [this](const auto& member) { return retyped_.contains(member.name); });
     return mixed(digest, parsed ? digest_of_json(*parsed) : 0);
   }
 
@@ -182,6 +193,7 @@ private:
             auto* item =
                 entry.second.is_dead(position) ? nullptr : add(item_side::row, layout_.origin_of(values));
             const bool has_rest = !values[layout_.rest_index()].is_null;
+            if (item != nullptr && has_rest && !keeps_misfits_) tally(out_.misfits, *item);
             if (item != nullptr && has_rest) layout_.migrate(layout_, values, row_);
             if (item != nullptr) item->digest = digest_of_row(has_rest ? row_ : values);
             return result<void>{};
@@ -230,10 +242,23 @@ private:
                     : record.value                                          ? item_side::record
                                                                             : item_side::tombstone;
     auto* item = add(is, {record.partition, record.offset, record.timestamp_ms, record.key});
-    if (item != nullptr && is == item_side::record
-        && layout_.fill(parsed_record{record}, row_) != row_layout::outcome::lacks_column)
-      item->digest = digest_of_row(row_);
+    if (item != nullptr && is == item_side::record) judge_value(record, (*output)->written_as, *item);
     return {};
+  }
+
+  // A sink that stops at a bad record has skipped none, so its table must have a row for a misfit too.
+  void judge_value(const client::received& record, const types::record_description* writer,
+                   compared_item& item) {
+    parsed_record parsed{record};
+    const bool is_resolved =
+        !parsed.object || writer == nullptr || resolver_.resolve(*parsed.object, *writer).empty();
+    const auto outcome = layout_.fill(parsed, row_);
+    const bool fits =
+        keeps_misfits_
+        || (parsed.object ? outcome == row_layout::outcome::complete : !has_fields(layout_.columns()));
+    if ((!is_resolved || !fits) && of_.on_bad_record != connect::bad_record_policy::stop)
+      item.is = item_side::bad_record;
+    if (outcome != row_layout::outcome::lacks_column) item.digest = digest_of_row(row_);
   }
 
   // The items of one identity, ordered by side, partition and offset.
@@ -278,9 +303,12 @@ private:
   table& table_;
   row_layout layout_;
   table_content content_;
+  record_resolver resolver_;
+  bool keeps_misfits_;
   bool is_keyed_, has_former_topic_ = false;
-  bool is_stale_ = false;        // all its keys are those of a replaced topic
-  std::vector<bool> is_skipped_; // by column
+  bool is_stale_ = false;         // all its keys are those of a replaced topic
+  std::vector<bool> is_skipped_;  // by column
+  std::set<std::string> retyped_; // columns whose older values a rewrite may have respelt in `_rest`
   std::vector<client::topic_partition> partitions_;
   std::vector<int64_t> starts_, ends_; // of the logs, and of what the table has
   uint64_t passes_ = 1, pass_ = 0;
@@ -292,9 +320,10 @@ private:
 } // namespace
 
 result<comparison> compare_table(const client::cluster& cluster, const connect::definition& of,
-                                 const client::topic_info& topic, table& with, size_t memory_bytes) {
+                                 const client::topic_info& topic, table& with, const row_rules& rules,
+                                 size_t memory_bytes) {
   PESSOA_TRY(auto layout, row_layout::make(with.columns()));
-  return comparer{cluster, of, topic, with, std::move(layout)}.run(memory_bytes);
+  return comparer{cluster, of, topic, with, std::move(layout), rules}.run(memory_bytes);
 }
 
 } // namespace pessoa::lake

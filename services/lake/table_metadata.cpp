@@ -2,14 +2,19 @@
 
 #include "schema/base/assert.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/base/text.hpp"
 
 #include <algorithm>
-#include <cstdlib>
+#include <charconv>
 #include <set>
 
 namespace pessoa::lake {
 
 namespace {
+
+constexpr const char *gc_property = "gc.enabled",
+                     *snapshot_age_property = "history.expire.max-snapshot-age-ms",
+                     *snapshot_count_property = "history.expire.min-snapshots-to-keep";
 
 // Null if it is missing.
 const json& member_of(const json& object, const char* name) {
@@ -105,7 +110,16 @@ std::string table_metadata::property(const char* name) const {
   return value.is_string() ? value.get<std::string>() : "";
 }
 
-int64_t table_metadata::epoch() const { return std::strtoll(property(epoch_property).c_str(), nullptr, 10); }
+std::optional<int64_t> table_metadata::number_property(const char* name) const {
+  const auto text = property(name);
+  int64_t number = 0;
+  const auto read = std::from_chars(text.data(), text.data() + text.size(), number);
+  return read.ec == std::errc{} && read.ptr == text.data() + text.size() && number >= 0
+             ? std::optional{number}
+             : std::nullopt;
+}
+
+int64_t table_metadata::epoch() const { return number_property(epoch_property).value_or(0); }
 
 const json& table_metadata::schema() const {
   const auto& all = document.at("schemas");
@@ -171,12 +185,28 @@ result<table_offsets> table_metadata::offsets() const {
   return decode_offsets(stored);
 }
 
+// Iceberg's library takes any other text than "true" for false, and expires nothing if a number is malformed.
+std::string table_metadata::protection() const {
+  if (const auto enabled = property(gc_property); !enabled.empty() && lower_case(enabled) != "true")
+    return joined(gc_property, '=', enabled);
+  for (const auto* name : {snapshot_age_property, snapshot_count_property})
+    if (!property(name).empty() && !number_property(name)) return joined(name, '=', property(name));
+  return {};
+}
+
+std::optional<int64_t> table_metadata::snapshot_age_ms() const {
+  return number_property(snapshot_age_property);
+}
+
 std::vector<int64_t> table_metadata::expired_snapshots(int64_t cutoff_ms, int64_t now_ms) const {
   const auto all = snapshots_by_id(document);
   std::set<int64_t> kept;
   if (const auto* current = current_snapshot()) kept.insert(current->at("snapshot-id").get<int64_t>());
   for (const auto& reference : member_of(document, "refs")) {
-    const auto count_min = reference.value("min-snapshots-to-keep", size_t{1});
+    const auto usual_count =
+        reference.at("type") == "branch" ? number_property(snapshot_count_property) : std::nullopt;
+    const auto count_min = std::max<size_t>(
+        1, reference.value("min-snapshots-to-keep", static_cast<size_t>(usual_count.value_or(1))));
     const auto age_max = reference.value("max-snapshot-age-ms", int64_t{-1});
     const auto line = ancestors_of(reference.at("snapshot-id"), all);
     for (size_t i = 0; i < line.size(); ++i)

@@ -4,6 +4,7 @@
 #include "services/lake/manifest.hpp"
 
 #include <chrono>
+#include <optional>
 #include <string>
 
 namespace pessoa::lake {
@@ -14,7 +15,9 @@ struct table_options {
   bool rewrites_deletes = false; // copy on write
   bool does_upkeep = true;
   bool has_select = false;
-  std::chrono::milliseconds keep_snapshots{};
+  bool keeps_misfits = false;
+  bool stops_at_bad_records = true;
+  std::optional<std::chrono::milliseconds> keep_snapshots = {};
   size_t file_bytes_max = 0;
   size_t rewrite_bytes_max = 0; // of a table whose column gets another type
   size_t memory_bytes = 0;

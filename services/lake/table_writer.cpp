@@ -1,11 +1,12 @@
 #include "services/lake/table_writer.hpp"
 
+#include "schema/base/assert.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/result.hpp"
 #include "schema/base/shell_word.hpp"
 #include "schema/topic_config.hpp"
-#include "services/formats/json_members.hpp"
 #include "services/lake/file_rewriter.hpp"
+#include "services/lake/misfits.hpp"
 #include "services/lake/topic_offsets.hpp"
 #include "services/program/values.hpp"
 #include "services/types/time_text.hpp"
@@ -17,10 +18,7 @@ namespace pessoa::lake {
 
 namespace {
 
-constexpr size_t flushed_files_max = 64, warned_members_max = 100;
-// A paused worker may have stored files after its successor had looked for leftovers.
-constexpr uint64_t commits_per_sweep = 60;
-constexpr int64_t files_per_upkeep_commit = 8;
+constexpr size_t flushed_files_max = 64;
 
 } // namespace
 
@@ -30,7 +28,8 @@ table_writer::table_writer(std::unique_ptr<table> of, row_layout layout, table_o
       events_(events), topic_(table_->metadata().property(topic_property)),
       is_keyed_(table_->metadata().property(rows_property) == latest_rows), layout_(std::move(layout)),
       last_column_id_(table_->metadata().document.at("last-column-id")), offsets_(table_->offsets()),
-      changes_(options_.memory_bytes / 4), content_(*table_) {}
+      changes_(options_.memory_bytes / 4), content_(*table_),
+      upkeep_(*table_, content_, layout_, options_, events) {}
 
 result<std::unique_ptr<table_writer>> table_writer::open(std::unique_ptr<table> of, table_options options,
                                                          type_finder find_types,
@@ -42,16 +41,6 @@ result<std::unique_ptr<table_writer>> table_writer::open(std::unique_ptr<table> 
   return out;
 }
 
-result<void> table_writer::claim() {
-  if (table_->is_claimed()) return {};
-  PESSOA_CHECK(table_->refresh());
-  // First, because the store may be full.
-  if (options_.does_upkeep) PESSOA_CHECK(table_->expire(options_.keep_snapshots));
-  PESSOA_CHECK(table_->claim());
-  if (options_.does_upkeep) PESSOA_CHECK(table_->remove_leftovers());
-  return content_.follow_table();
-}
-
 result<void> table_writer::follow_table() {
   PESSOA_CHECK(table_->refresh());
   return content_.follow_table();
@@ -59,39 +48,43 @@ result<void> table_writer::follow_table() {
 
 // -- columns ---
 
-result<void> table_writer::adapt_columns(std::span<const parsed_record> records) {
+result<void> table_writer::adapt_columns(std::span<const parsed_record> records,
+                                         std::vector<const json_value*> objects) {
   PESSOA_TRY(const auto types, find_types_());
   schema_draft draft{layout_.columns()};
   follow_description(draft, types);
+  const bool is_retyped_by_description = !draft.retyped.empty();
   const auto size = content_.bytes();
   const bool may_rewrite = static_cast<size_t>(size) <= options_.rewrite_bytes_max;
-  const auto remedy = joined("to have the table rewritten, start the sink with rewrite_limit = \"",
-                             (size >> 30) + 1, "GiB\"");
-  const auto too_large = [&](const std::vector<std::string>& retyped) {
-    return joined("the table of topic ", topic_, " needs to change ", program::join(retyped, ", "),
-                  ", and is too large for rewrite_limit");
-  };
-  if (!draft.retyped.empty() && !may_rewrite) return connect::blocked(too_large(draft.retyped), remedy);
-  std::vector<const json_value*> objects;
-  for (const auto& each : records) {
-    add_needed_columns(each, draft.columns);
+  for (const auto& each : records)
     if (each.object) objects.push_back(&*each.object);
-  }
-  follow_values(draft, types, objects, may_rewrite);
+  follow_values(draft, types, objects, {may_rewrite, options_.keeps_misfits});
+  for (const auto& each : records)
+    add_needed_columns(each, options_.keeps_misfits, draft.columns);
+  if (!may_rewrite && options_.keeps_misfits && !is_retyped_by_description) draft.retyped.clear();
+  const auto defaults = find_defaults(types, draft.columns, layout_.columns());
+  for (const auto& each : defaults)
+    draft.retyped.push_back(each.path.back() + " to its default in older rows");
   if (!draft.retyped.empty() && !may_rewrite)
-    events_.warnings.push_back(too_large(std::exchange(draft.retyped, {}))
-                               + ", so such values go into _rest; " + remedy);
-  return draft.columns == layout_.columns() ? result<void>{} : set_columns(std::move(draft));
+    return connect::blocked(
+        joined("the table of topic ", topic_, " needs to change ", program::join(draft.retyped, ", "),
+               ", and is too large for rewrite_limit"),
+        joined("to have the table rewritten, start the sink with rewrite_limit = \"", (size >> 30) + 1,
+               "GiB\"",
+               is_retyped_by_description || !defaults.empty() ? "" : joined("; or, ", misfit_remedy)));
+  if (draft.columns != layout_.columns()) PESSOA_CHECK(set_columns(std::move(draft), defaults));
+  resolver_ = {types, layout_.columns()};
+  return {};
 }
 
-result<void> table_writer::set_columns(schema_draft draft) {
+result<void> table_writer::set_columns(schema_draft draft, const field_defaults& defaults) {
   for (const auto& spec : table_->specs())
     if (spec.by != partitioning::unit::none && !index_of(draft.columns, spec.source_id))
       return connect::blocked(
           joined("the table of topic ", topic_,
                  " is partitioned by a column whose type changes: ", program::join(draft.retyped, ", ")),
-          "write to a new table");
-  PESSOA_CHECK(claim());
+          joined("write to a new table; or, if its values have made it change, ", misfit_remedy));
+  PESSOA_CHECK(upkeep_.claim());
   PESSOA_CHECK(seal());
   assign_ids(draft.columns, last_column_id_);
   PESSOA_TRY(auto layout, row_layout::make(std::move(draft.columns)));
@@ -100,7 +93,8 @@ result<void> table_writer::set_columns(schema_draft draft) {
     for (const auto& [path, each] : content_.files())
       partitions[each.file->partition].push_back(path);
     for (const auto& [partition, paths] : partitions)
-      PESSOA_CHECK(rewrite_files(*table_, content_, paths, layout_, layout, options_));
+      PESSOA_CHECK(rewrite_files(*table_, content_, paths, layout_, layout, options_, defaults));
+    may_have_misfits_ = !options_.keeps_misfits;
     events_.warnings.push_back(joined("the table of topic ", topic_, " is rewritten to change ",
                                       program::join(draft.retyped, ", ")));
   }
@@ -143,47 +137,55 @@ result<void> table_writer::choose_partitioning() {
 
 // -- rows ---
 
-result<void> table_writer::stage(const connect::sink_batch& batch) {
-  PESSOA_CHECK(claim());
-  parsed_record parsed;
+result<connect::rejections> table_writer::stage(const connect::sink_batch& batch,
+                                                const connect::record_writers& writers, int64_t from) {
+  PESSOA_ASSERT(writers.size() == batch.records.size(), topic_);
+  PESSOA_CHECK(upkeep_.claim());
+  connect::rejections refused;
   bool has_adapted = false;
   for (size_t i = 0; i < batch.records.size(); ++i) {
     const auto& record = batch.records[i];
+    if (!record.value && !is_keyed_) events_.counts["records_filtered"] += 1;
+    if (record.offset < from) continue;
     if (!record.value) {
-      if (is_keyed_) changes_.note(record, key_changes::tombstone, 0);
-      if (!is_keyed_) events_.counts["records_filtered"] += 1;
+      if (is_keyed_ && refused.empty()) changes_.note(record, key_changes::tombstone, 0);
       continue;
     }
-    parsed.assign(record);
-    auto outcome = layout_.fill(parsed, row_);
-    if ((outcome != row_layout::outcome::complete || !spec_) && !std::exchange(has_adapted, true)) {
+    auto reason = fill_row(record, writers[i]);
+    if ((outcome_ != row_layout::outcome::complete || !reason.empty() || !spec_)
+        && !std::exchange(has_adapted, true)) {
       const auto rest = std::span{batch.records}.subspan(i);
       PESSOA_CHECK(adapt_columns(std::vector<parsed_record>(rest.begin(), rest.end())));
-      outcome = layout_.fill(parsed, row_);
+      reason = fill_row(record, writers[i]);
     }
-    if (outcome == row_layout::outcome::has_rest) note_rest();
-    if (!parsed.object && (!layout_.is_own(0) || record.value->starts_with('{'))
-        && members_in_rest_.insert(value_column).second)
-      events_.warnings.push_back(
-          "topic " + topic_ + " has values that are no JSON objects; their bytes go into the column _value");
-    PESSOA_CHECK(add_row(record));
+    if (!reason.empty()) refused.push_back({i, std::move(reason)});
+    if (refused.empty()) PESSOA_CHECK(add_row(record));
   }
-  advance_offset(offsets_, batch);
-  return changes_.bytes() >= options_.memory_bytes / 4 ? seal() : result<void>{};
+  const auto next = refused.empty() ? batch.next : batch.records[*refused.front().index].offset;
+  advance_offset(offsets_, {batch.of, batch.from, next, {}});
+  if (changes_.bytes() >= options_.memory_bytes / 4) PESSOA_CHECK(seal());
+  return refused;
 }
 
-void table_writer::note_rest() {
-  events_.counts["rows_with_rest"] += 1;
-  if (members_in_rest_.size() >= warned_members_max) return;
-  for (auto& member : formats::json_members(row_[layout_.rest_index()].text))
-    if (members_in_rest_.insert(member.name).second)
-      events_.warnings.push_back(
-          joined("a value of the field ", pessoa::quoted(member.name), " in topic ", topic_,
-                 " fits no column exactly; such values are kept as JSON in the column _rest"));
+// Returns why the record is bad, if it is. A keyed table takes a misfit for now, since a later record may replace it.
+std::string table_writer::fill_row(const client::received& record, const types::record_description* writer) {
+  parsed_.assign(record);
+  auto reason =
+      parsed_.object && writer != nullptr ? resolver_.resolve(*parsed_.object, *writer) : std::string{};
+  outcome_ = layout_.fill(parsed_, row_);
+  if (!reason.empty() || options_.keeps_misfits) return reason;
+  if (!parsed_.object && has_fields(layout_.columns()))
+    return joined("its value is no JSON object, as the table's other rows are; ", misfit_remedy);
+  if (outcome_ != row_layout::outcome::has_rest || (is_keyed_ && options_.stops_at_bad_records)) return {};
+  return joined(describe_misfit(layout_.columns(), row_[layout_.rest_index()].text), "; ", misfit_remedy);
 }
 
 // Days and hours are those of UTC.
 result<void> table_writer::add_row(const client::received& record) {
+  PESSOA_ASSERT(outcome_ != row_layout::outcome::lacks_column, topic_, record.offset);
+  if (outcome_ == row_layout::outcome::has_rest && options_.keeps_misfits)
+    events_.counts["rows_with_rest"] += 1;
+  if (outcome_ == row_layout::outcome::has_rest && !options_.keeps_misfits) may_have_misfits_ = true;
   if (!spec_) PESSOA_CHECK(choose_partitioning());
   std::optional<int32_t> units;
   if (partition_source_ && !row_[*partition_source_].is_null) {
@@ -257,58 +259,46 @@ result<void> table_writer::spill() {
 
 // -- commits ---
 
+// The columns may have been widened since a row was staged, or can be widened for the rows that a rewrite has carried over.
+result<void> table_writer::settle_misfits() {
+  for (bool has_refitted = false; may_have_misfits_; has_refitted = true) {
+    PESSOA_TRY(const auto found, find_staged_misfits(*table_, content_, layout_));
+    may_have_misfits_ = !found.paths.empty();
+    if (!may_have_misfits_) break;
+    const auto before = layout_;
+    std::vector<const json_value*> objects;
+    for (const auto& each : found.sample)
+      objects.push_back(&each);
+    PESSOA_CHECK(adapt_columns({}, std::move(objects)));
+    if (has_refitted && layout_.columns() == before.columns())
+      return connect::blocked(joined("the table cannot hold the row from topic ", topic_, ", ", found.first),
+                              joined(is_keyed_ ? "correct or delete that row, and the sink goes on by itself"
+                                               : "describe the column with a type that holds it",
+                                     "; or, ", misfit_remedy));
+    const auto refitted = layout_;
+    for (const auto& path : found.paths)
+      if (content_.files().contains(path))
+        PESSOA_CHECK(rewrite_files(*table_, content_, {path}, layout_, refitted, options_));
+  }
+  return {};
+}
+
 result<void> table_writer::commit() {
   PESSOA_CHECK(follow_table());
   PESSOA_CHECK(adapt_columns({}));
   PESSOA_CHECK(seal());
-  table_change change{
-      .last_column_id = last_column_id_, .offsets = offsets_, .is_selected = options_.has_select};
+  PESSOA_CHECK(settle_misfits());
+  table_change change{.last_column_id = last_column_id_, .offsets = offsets_};
+  if (options_.has_select) change.properties[selected_property] = "true";
   if (layout_.columns() != table_->columns()) change.columns = layout_.columns();
   if (spec_ && table_->metadata().document.at("default-spec-id") != spec_->id) change.spec = spec_;
   if (change.columns || offsets_ != table_->offsets()) {
-    if (options_.rewrites_deletes) PESSOA_CHECK(rewrite_planned({0, false, false}, INT64_MAX));
-    std::vector<std::string> empty;
-    for (const auto& [path, each] : content_.files())
-      if (each.dead_count == each.file->rows) empty.push_back(path);
-    for (const auto& path : empty)
-      PESSOA_CHECK(content_.remove(path));
-    PESSOA_CHECK(content_.commit(std::move(change)));
+    PESSOA_CHECK(upkeep_.commit(std::move(change)));
     events_.counts["commits"] += 1;
   } else {
     PESSOA_CHECK(table_->announce());
   }
-  return options_.does_upkeep ? tidy() : result<void>{};
-}
-
-// False if there was nothing to rewrite. It stops after the group that reaches `bytes_max`.
-result<bool> table_writer::rewrite_planned(const merge_rules& rules, int64_t bytes_max) {
-  std::vector<merge_candidate> candidates;
-  for (const auto& [path, each] : content_.files())
-    candidates.push_back({each.file, each.dead_count});
-  const auto groups = plan_merges(candidates, rules);
-  for (auto group = groups.begin(); group != groups.end() && bytes_max > 0; ++group) {
-    for (const auto& path : *group)
-      bytes_max -= content_.files().at(path).file->bytes;
-    PESSOA_CHECK(rewrite_files(*table_, content_, *group, layout_, layout_, options_));
-    events_.counts["rewritten_files"] += std::ssize(*group);
-  }
-  return !groups.empty();
-}
-
-result<void> table_writer::tidy() {
-  const auto file_bytes = static_cast<int64_t>(options_.file_bytes_max);
-  const merge_rules rules{file_bytes, !options_.rewrites_deletes};
-  for (;;) {
-    // With no bytes allowed it only plans.
-    PESSOA_TRY(const bool has_work, rewrite_planned(rules, 0));
-    if (!has_work) break;
-    PESSOA_CHECK(claim());
-    PESSOA_CHECK(rewrite_planned(rules, files_per_upkeep_commit * file_bytes));
-    PESSOA_CHECK(content_.commit({.files = {.keeps_rows = true}}));
-  }
-  PESSOA_CHECK(table_->expire(options_.keep_snapshots));
-  return table_->is_claimed() && ++commit_count_ % commits_per_sweep == 0 ? table_->remove_leftovers()
-                                                                          : result<void>{};
+  return options_.does_upkeep ? upkeep_.tidy() : result<void>{};
 }
 
 } // namespace pessoa::lake

@@ -1,17 +1,16 @@
 // Stages the records of one topic as files of its table, and commits them.
 #pragma once
 
+#include "services/connect/runtime/staged_sink.hpp"
 #include "services/lake/data_writer.hpp"
 #include "services/lake/key_changes.hpp"
-#include "services/lake/merge_plan.hpp"
 #include "services/lake/schema_evolution.hpp"
-#include "services/lake/table_options.hpp"
+#include "services/lake/table_upkeep.hpp"
 
 #include <functional>
 #include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <span>
 #include <string>
 
@@ -34,8 +33,12 @@ public:
   // With what is staged.
   [[nodiscard]] const table_offsets& offsets() const { return offsets_; }
 
-  // Requires: each record is storable.
-  result<void> stage(const connect::sink_batch& batch);
+  void set_erasure_bound(std::chrono::milliseconds bound) { upkeep_.set_erasure_bound(bound); }
+  connect::notes take_warnings() { return table_->take_warnings(); }
+
+  // Stages the records from offset `from` on, up to the first bad one. Requires: each record is storable.
+  result<connect::rejections> stage(const connect::sink_batch& batch, const connect::record_writers& writers,
+                                    int64_t from);
   // Commits what is staged, if anything is, and then does the upkeep.
   result<void> commit();
 
@@ -54,21 +57,19 @@ private:
   table_writer(std::unique_ptr<table> of, row_layout layout, table_options options, type_finder find_types,
                connect::sink_events& events);
 
-  result<void> claim();
   result<void> follow_table();
   // -- columns ---
-  result<void> adapt_columns(std::span<const parsed_record> records);
-  result<void> set_columns(schema_draft draft);
+  result<void> adapt_columns(std::span<const parsed_record> records,
+                             std::vector<const json_value*> objects = {});
+  result<void> set_columns(schema_draft draft, const field_defaults& defaults);
   result<void> choose_partitioning();
   // -- rows ---
+  std::string fill_row(const client::received& record, const types::record_description* writer);
   result<void> add_row(const client::received& record);
-  void note_rest();
   result<void> flush(data_writer& writer);
   result<void> close_file(open_files::iterator file);
   result<void> seal();
-  // -- upkeep ---
-  result<bool> rewrite_planned(const merge_rules& rules, int64_t bytes_max);
-  result<void> tidy();
+  result<void> settle_misfits();
 
   std::unique_ptr<table> table_;
   table_options options_;
@@ -83,10 +84,15 @@ private:
   table_offsets offsets_;
   key_changes changes_;
   table_content content_;
+  table_upkeep upkeep_;
+  record_resolver resolver_;
   open_files open_;
+  // -- the record at hand ---
+  parsed_record parsed_;
   row row_;
-  uint64_t row_count_ = 0, commit_count_ = 0;
-  std::set<std::string> members_in_rest_;
+  row_layout::outcome outcome_ = row_layout::outcome::complete;
+  uint64_t row_count_ = 0;
+  bool may_have_misfits_ = false; // among the staged rows, although it may not keep them
 };
 
 } // namespace pessoa::lake

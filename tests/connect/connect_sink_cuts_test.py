@@ -324,5 +324,43 @@ class Changes(Bank):
         self.assert_whole_reads()
 
 
+class ChangedKeys(Bank):
+    SUMS = 'INSERT INTO sums SELECT {0}, sum(balance) AS total FROM "shop.checking" WHERE id <= {1} GROUP BY {0}'
+
+    def setUp(self):
+        super().setUp()
+        self.open_accounts(30)
+        self.catch_up(self.bank(partitions=3))
+        self.spawn([BINARY, "sql", self.SUMS.format("moves, id", 30)])
+
+    def await_rows(self, count):
+        self.until(lambda: self.sql("SELECT to_regclass('sums')") == ["sums"]
+                   and self.sql("SELECT count(*), max(id) FROM sums") == [f"{count}|{count}"], f"the copy has {count} rows")
+
+    def test_a_former_key_does_not_delete_the_row_of_a_new_one(self):
+        config = self.config(self.sink(topics=["sums"], table="sums", create=True))
+        sink = self.worker(config)
+        self.await_rows(30)
+        self.spawn([BINARY, "sql", self.SUMS.format("id, moves", 20)])
+        self.await_rows(20)
+        self.await_offsets()
+        self.assertEqual(sink.stop(), 0)
+        self.assertEqual(self.sql("SELECT count(*) FROM sums"), ["20"])
+        self.sql("DROP TABLE sums")
+        self.ok("connect", "reset", config, "copy", "--yes")
+        self.ok("connect", "run", config, "-e")
+        self.assertEqual(self.sql("SELECT count(*) FROM sums"), ["20"])
+
+    def test_a_table_of_the_user_is_not_emptied(self):
+        self.sql("CREATE TABLE sums (id int, moves int, total numeric, PRIMARY KEY (id, moves))")
+        self.worker(self.config(self.sink(topics=["sums"], table="sums")))
+        self.await_rows(30)
+        self.spawn([BINARY, "sql", self.SUMS.format("id, moves", 20)])
+        self.until(lambda: "TRUNCATE" in str(self.tasks("copy")), "the sink blocks")
+        self.await_rows(30)
+        self.sql("TRUNCATE sums")
+        self.await_rows(20)
+
+
 if __name__ == "__main__":
     unittest.main(verbosity=2)

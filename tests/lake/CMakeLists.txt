@@ -13,7 +13,7 @@ target_sources(test_lake PRIVATE ${planted_table} ${planted_catalog})
 set(paths tests/system tests/chaos tests/connect tests/security)
 list(TRANSFORM paths PREPEND ${CMAKE_SOURCE_DIR}/)
 list(JOIN paths : paths)
-foreach(part arrays catalog faults records tables)
+foreach(part arrays catalog cuts exactness faults records tables upkeep)
   add_test(NAME lake.${part} COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/lake_${part}_test.py)
   set_tests_properties(lake.${part} PROPERTIES ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>;PYTHONPATH=${paths}" TIMEOUT 900
     COST ${starts_early})

@@ -47,6 +47,7 @@ class ServedCatalog(LakeWorld):
             database.execute(f"ATTACH 'w' AS c (TYPE iceberg, ENDPOINT '{url}', AUTHORIZATION_TYPE 'none')")
             self.assertEqual(without_own(query_duckdb(database, "c.lake.shop_orders")), [{"n": 1}, {"n": 2}])
         self.assertEqual(json.loads(get(url + "/v1/namespaces?parent=lake&pageToken=")[1]), {"namespaces": []})
+        self.assertEqual(get(url + "/v1/namespaces?parent=missing")[0], 404)
         for path in ("other", "lake/tables/other", "lake/tables/..", "lake/tables/..%2Flake%2Fshop_orders", "lake/views"):
             self.assertEqual(get(f"{url}/v1/namespaces/{path}")[0], 404, path)
         self.until(lambda: re.search(r"pessoa_connect_commits_total\S+ 1", get(url + "/metrics")[1]), "the commit is counted")

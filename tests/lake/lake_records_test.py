@@ -16,6 +16,7 @@ from sink_history import SinkHistory
 from world import BINARY
 
 UTC = datetime.timezone.utc
+KEEP = "-c", "keep_misfits=true"
 
 
 def as_bytes(raw):
@@ -39,39 +40,34 @@ class Records(LakeWorld, SinkHistory):
         self.assertEqual(self.verify("shop.Orders")["equal"], 100)
         self.assertEqual(unused_files(self.lake / "shop_orders"), [])
 
-    def test_types_are_inferred_and_no_value_is_lost(self):
+    def test_types_are_inferred_and_misfits_can_be_kept(self):
         self.produce("t",
                      ['{"n": 9, "total": 9, "at": "2026-01-05T10:00:00Z", "day": "2026-01-05", "ok": true, "tags": [], "v": 1, "V": 2}',
                       '{"n": 10, "total": 121.50, "items": [{"sku": "a", "n": 1}, null, {"sku": "b"}], "who": {"name": "\\u00e9"}}',
                       '{"n": "n/a", "at": "2026-01-05T10:00:00.0000001Z", "_offset": 7, "ratio": 0.30000000000000004, "items": []}',
                       '{"n": 11, "n": 12, "who": {"name": [1]}, "with space.and dot": 1}'])
-        self.assertRegex(self.fill("t"), "field 'n' in topic t fits no column exactly")
+        self.assertNotIn("warning", self.fill("t", *KEEP))
         rows = self.rows("t")
         at = datetime.datetime(2026, 1, 5, 10, tzinfo=UTC)
         self.assertEqual(without_own(rows), [
             {"n": 9, "total": 9, "at": at, "day": at.date(), "ok": True, "v": 1},
             {"n": 10, "total": Decimal("121.5"), "items": [{"sku": "a", "n": 1}, None, {"sku": "b", "n": None}], "who": {"name": "é"}},
             {"at": at, "ratio": 0.30000000000000004, "items": []},
-            {"n": 11, "who": {"name": None}, "with space.and dot": 1}])
+            {"n": 12, "who": {"name": None}, "with space.and dot": 1}])
         self.assertEqual([row["_rest"] for row in rows],
                          ['{"tags":[],"V":2}', None, '{"n":"n/a","at":"2026-01-05T10:00:00.0000001Z","_offset":7}',
-                          '{"n":12,"who":{"name":[1]}}'])
-        self.assertEqual(self.verify("t")["equal"], 4)
-
-    def test_a_warning_shows_the_letters_of_a_field(self):
-        self.produce("t", [{"größe": 1}])
-        self.fill("t")
-        self.produce("t", [{"größe": "large"}])
-        self.assertIn("field 'größe' in topic t fits no column", self.fill("t"))
+                          '{"who":{"name":[1]}}'])
+        self.assertEqual([self.verify("t", *KEEP)[key] for key in ("differs", "equal")], [False, 4])
+        self.assertEqual([self.verify("t")["differs"], self.verify("t")["misfits"]["count"]], [True, 3])
 
     def test_no_two_fields_have_one_path(self):
         for value in ({"log": {"level": "y"}, "l": [1], "a.b": 1}, {"Log.level": "x", "l.element": 2, "a": {"b": 2, "c": 3}}):
             self.produce("t", [value])
-            self.fill("t")
+            self.fill("t", *KEEP)
         rows = self.rows("t")
         self.assertEqual(without_own(rows), [{"log": {"level": "y"}, "l": [1], "a.b": 1}, {"a": {"c": 3}}])
         self.assertEqual(rows[1]["_rest"], '{"Log.level":"x","l.element":2,"a":{"b":2}}')
-        self.assertEqual(self.verify("t")["equal"], 2)
+        self.assertEqual(self.verify("t", *KEEP)["equal"], 2)
 
     def test_sums_and_averages_of_a_query_are_numbers_and_dates_may_have_empty_cells(self):
         self.ok("produce", "sales", "--create", "-f", "csv", "--number-column", "amount",
@@ -118,12 +114,13 @@ class Records(LakeWorld, SinkHistory):
 
     def test_a_small_table_is_rewritten_for_a_wider_number(self):
         self.produce("t", [{"total": 9, "items": [{"n": 1}], "tags": []}])
-        self.fill("t")
+        self.fill("t", *KEEP)
         former_id = self.table("t").schema().find_field("total").field_id
         self.produce("t", ['{"total": 121.50, "items": [{"n": 2, "sku": "a"}], "tags": ["x"]}'])
-        self.assertIn("such values go into _rest", self.fill("t", "-c", "rewrite_limit=1"))
+        self.cannot_fill("too large for rewrite_limit\n.*-c rewrite_limit=.*-c keep_misfits=true", "t", "-c", "rewrite_limit=1")
+        self.fill("t", "-c", "rewrite_limit=1", *KEEP)
         self.assertEqual([(row["total"], row["_rest"]) for row in self.rows("t")], [(9, '{"tags":[]}'), (None, '{"total":121.50}')])
-        self.assertEqual(self.verify("t")["equal"], 2)
+        self.assertEqual(self.verify("t", *KEEP)["equal"], 2)
         self.produce("t", [{"total": 0.25}])
         self.assertIn("rewritten to change total from long to decimal(38,9)", self.fill("t"))
         self.assertEqual(without_own(self.rows("t")), [{"total": 9, "items": [{"n": 1, "sku": None}], "tags": []},
@@ -136,9 +133,8 @@ class Records(LakeWorld, SinkHistory):
         self.ok("topic", "create", "t")
         small = [{"name": "n", "type": "integer", "bits": 32}, {"name": "price", "type": "decimal", "precision": 5, "scale": 2}]
         self.describe("t", *small)
-        self.produce("t", [{"n": 1, "price": "1.50", "stray": 1}, {"n": 2, "price": "NaN"}])
+        self.produce("t", [{"n": 1, "price": "1.50"}, {"n": 2}])
         self.fill("t")
-        self.assertEqual([row["_rest"] for row in self.rows("t")], ['{"stray":1}', '{"price":"NaN"}'])
         files = set((self.lake / "t/data").iterdir())
         wide = [{"name": "n", "type": "integer"}, {"name": "price", "type": "decimal", "precision": 20, "scale": 2},
                 {"name": "new", "type": "text"}]
@@ -253,7 +249,9 @@ class Records(LakeWorld, SinkHistory):
         self.produce("t", [{"n": 3}, {"n": 4}])
         self.delete_records("t", 1)
         self.cannot_fill("offsets 0 to 0 of topic t, partition 0 are gone", "t")
-        self.assertIn("keeps the rows of the former one", self.fill("t", "-c", "skip_gaps=true"))
+        self.cannot_fill("whose offsets would occur again(.|\n)*pessoa lake acknowledge", "t", "-c", "skip_gaps=true")
+        self.ok(*self.arguments("acknowledge", "t"))
+        self.fill("t", "-c", "skip_gaps=true")
         self.assertEqual(sorted(row["n"] for row in self.rows("t")), [0, 4])
 
     def test_select_keeps_the_described_types(self):
@@ -274,7 +272,7 @@ class Records(LakeWorld, SinkHistory):
         self.spawn([BINARY, "sql", "INSERT INTO shares SELECT n / 30000.0 AS share FROM t"])
         self.until(lambda: b"333" in self.run_command("consume", "shares", "-e").out, "the query has written its result")
         self.fill("shares")
-        self.assertEqual(sorted(row["share"] for row in self.rows("shares")), [Decimal("0.00003333333333333333"), 2])
+        self.assertEqual(sorted(row["share"] for row in self.rows("shares")), [Decimal("0.000033333333333333333333"), 2])
 
     def test_an_inferred_decimal_becomes_text_without_added_zeros(self):
         self.produce("t", [{"n": 20}, {"n": 1.5}])

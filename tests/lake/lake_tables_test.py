@@ -85,6 +85,19 @@ class Tables(LakeWorld):
             self.assertEqual(without_own(self.rows("t")), expected)
             self.assertEqual(self.verify("--file", file, "--name", name)["equal"], len(expected))
 
+    def test_latest_makes_a_table_of_any_topic_and_changes_a_history(self):
+        self.ok("topic", "create", "u")
+        self.create_table_topic("t")
+        for topic in "tu":
+            self.put(topic, {"a": {"n": 1}, "b": {"n": 2}})
+            self.put(topic, {"a": {"n": 3}, "b": None})
+        for topic, reading, expected in (("u", "latest", [3]), ("t", "changes", [1, 2, 3])):
+            select = "-c", f"select=n FROM {reading}({topic})"
+            self.fill(topic, *select)
+            self.assertEqual(sorted(row["n"] for row in self.rows(topic)), expected)
+            self.assertEqual(self.verify(topic, *select)["equal"], len(expected))
+            self.ok(*self.arguments("reset", topic), "--yes")
+
     def test_a_bad_record_stops_the_sink_after_those_before_it(self):
         self.ok("topic", "create", "t", "-p", "1")
         self.put_records("t", ("a", '{"n": 1}'), (None, '{"n": 2}'), ("b", '{"n": 3}'))
@@ -254,6 +267,7 @@ class Tables(LakeWorld):
         self.cannot_fill("deleted and created again", "t", "--name", "second")
         self.assertEqual(self.verify("t")["extra"]["count"], 1)
         self.ok(*self.arguments("acknowledge", "t", "--name", "second"))
+        self.assertFalse(self.verify("t", "--name", "second")["differs"])
         self.fill("t", "--name", "second")
         self.assertEqual(set(self.by_key("t")), {"old", "new"})
 

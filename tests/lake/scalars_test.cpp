@@ -23,7 +23,7 @@ bool is_same_tree(const json_value& a, const json_value& b) {
          && std::ranges::equal(a.children, b.children, is_same_tree);
 }
 
-std::string inferred(const std::vector<std::string>& values) {
+std::string inferred(const std::vector<std::string>& values, bool keeps_misfits = false) {
   std::vector<json_value> objects;
   for (const auto& each : values)
     objects.push_back(pessoa::registry::parse_json_value(R"({"v":)" + each + '}').value());
@@ -31,7 +31,7 @@ std::string inferred(const std::vector<std::string>& values) {
   for (const auto& each : objects)
     all.push_back(&each);
   schema_draft draft;
-  follow_values(draft, {}, all, true);
+  follow_values(draft, {}, all, {.keeps_misfits = keeps_misfits});
   return draft.columns.empty() ? "none" : type_name(draft.columns.front());
 }
 
@@ -87,15 +87,18 @@ TEST_CASE("lake: a time fits a column only with its kind of zone", "[lake]") {
   CHECK(stored(date, R"("infinity")") == "-");
 }
 
-TEST_CASE("lake: a type is inferred from most values, and holds all of their kind", "[lake]") {
+TEST_CASE("lake: an inferred type holds all values, or with keep_misfits those of the commonest kind", "[lake]") {
   CHECK(inferred({"9", "10"}) == "long");
   CHECK(inferred({"9", "121.50"}) == "decimal(38,9)");
   CHECK(inferred({"9", "0.30000000000000004"}) == "double");
   CHECK(inferred({"123456789012345678901234567890123"}) == "string");
-  CHECK(inferred({R"("")", R"("")", R"("n/a")", "1", "2"}) == "long");
+  CHECK(inferred({R"("")", R"("")", R"("n/a")", "1", "2"}) == "string");
+  CHECK(inferred({R"("")", R"("")", R"("n/a")", "1", "2"}, true) == "long");
+  CHECK(inferred({R"("")", "1"}) == "long");
   CHECK(inferred({R"("2026-01-05T10:00:00Z")"}) == "timestamptz");
-  CHECK(inferred({R"("2026-01-05T10:00:00+02:00")"}) == "string");
-  CHECK(inferred({"[]", "null"}) == "none");
+  CHECK(inferred({R"("2026-01-05T10:00:00+02:00")"}) == "timestamptz");
+  CHECK(inferred({"[]", "null"}) == "string");
+  CHECK(inferred({"[]", "null"}, true) == "none");
 }
 
 } // namespace pessoa::lake

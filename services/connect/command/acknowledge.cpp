@@ -41,7 +41,7 @@ result<std::vector<std::string>> accept_replaced_inputs(const client::cluster& c
     const auto topic = as_sinks_know(*found);
     const auto warning_key = joined(replacement_warning_prefix, name);
     if (replaced_id(stored, topic).empty() && !stored.contains(warning_key)) continue;
-    for (const auto& record : {input_record(topic), position_record(0, warning_key, std::nullopt)})
+    for (const auto& record : {input_record(of, topic), position_record(0, warning_key, std::nullopt)})
       PESSOA_CHECK(writer.send(state_topic_of(of.name), record).get());
     accepted.push_back(name);
   }

@@ -84,7 +84,7 @@ std::map<std::string, uint32_t> routing_digest(const entries& given) {
     local.insert({"credentials_from", "profile", "encryption", "kms_key"});
   if (const auto type = given.find("type"); type != given.end() && plain_text(type->second) == "iceberg")
     local.insert({"credentials_from", "profile", "encryption", "kms_key", "login", "keep_snapshots",
-                  "rewrite_limit", "skip_gaps", "file_size"});
+                  "rewrite_limit", "skip_gaps", "file_size", "keep_misfits"});
   std::map<std::string, uint32_t> digest;
   for (const auto& [key, each] : given)
     if (const auto text = plain_text(each); text && !local.contains(key.substr(0, key.find('.'))))

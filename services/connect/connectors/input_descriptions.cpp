@@ -2,6 +2,7 @@
 
 #include "schema/base/joined.hpp"
 #include "schema/base/result.hpp"
+#include "services/schemas/load_publisher.hpp"
 
 namespace pessoa::connect {
 
@@ -38,7 +39,9 @@ result<input_description> input_descriptions::find(const std::string& topic, boo
 result<std::optional<schemas::topic_columns>>
 input_descriptions::find_schema(const std::string& topic,
                                 const std::optional<schemas::topic_columns>& published) {
-  if (!open_registry_) return std::optional<schemas::topic_columns>{};
+  // A subject outlives its topic, whereas a load has described the records that this one has.
+  if (!open_registry_ || (published && published->publisher == schemas::load_publisher))
+    return std::optional<schemas::topic_columns>{};
   if (!schemas_) {
     PESSOA_TRY(schemas_, open_registry_(*cluster_));
   }

@@ -5,6 +5,7 @@
 #include "schema/topic_config.hpp"
 #include "services/connect/connectors/http/http_client.hpp"
 #include "services/formats/json_members.hpp"
+#include "services/registry/formats/schema_columns.hpp"
 #include "services/schemas/remote_registry.hpp"
 #include "services/schemas/schema_options.hpp"
 #include "services/schemas/text_encoder.hpp"
@@ -70,7 +71,7 @@ struct conversion_settings {
   std::string message;
   std::optional<other_registry> other;
   std::string connector;
-  bool has_literal_times = false;
+  bool has_literal_times = false, describes_writers = false;
 };
 
 class schema_conversion final : public record_conversion {
@@ -83,7 +84,10 @@ public:
     PESSOA_TRY(auto value, decode_part(record, false));
     // Destinations take a key for a name, such as a document's id.
     if (key && key->starts_with('"') && key != record.key) key = formats::json_text(*key);
-    return key_and_value{std::move(key), std::move(value)};
+    const bool is_described = of_.describes_writers && value != record.value;
+    PESSOA_TRY(const auto* writer,
+               is_described ? describe_writer(record) : result<const types::record_description*>{nullptr});
+    return key_and_value{std::move(key), std::move(value), writer};
   }
 
   // Records name their schemas by id, so a missing subject proves no fault.
@@ -179,6 +183,19 @@ private:
             joined("its ", is_key ? "key" : "value", " cannot be decoded: ", decoded.error().message)};
   }
 
+  // Requires: the value has been decoded.
+  result<const types::record_description*> describe_writer(const client::received& record) {
+    pessoa::registry::schema_name name;
+    read_schema_name(pessoa::registry::record_part::of(record, false), name);
+    auto known = writers_.find(name);
+    if (known == writers_.end()) {
+      const auto found = source_->find(name);
+      if (!found) return unreadable(found.error());
+      known = writers_.emplace(name, describe_columns(*found->schema)).first;
+    }
+    return known->second ? &*known->second : nullptr;
+  }
+
   result<optional_encoder> make_encoder(const std::optional<std::string>& chosen, const std::string& usual,
                                         const std::string& message) {
     if (!chosen) return optional_encoder{};
@@ -222,6 +239,7 @@ private:
   std::map<std::string, encoders> encoders_; // by topic
   std::set<std::string> written_topics_;
   std::map<std::string, bool, std::less<>> key_subjects_; // by topic
+  std::map<pessoa::registry::schema_name, std::optional<types::record_description>> writers_;
 };
 
 } // namespace
@@ -257,6 +275,7 @@ conversion_maker read_conversion(settings& given, bool is_source) {
       given.refuse("literal_times", "needs encode or encode_keys");
   } else {
     of.decoded = read_decoded_parts(given);
+    of.describes_writers = given.text("type", "") == "iceberg";
   }
   if (of.decoded.keys || of.decoded.values || of.key_subject || of.value_subject)
     return [of](const client::cluster& cluster) { return std::make_shared<schema_conversion>(of, cluster); };

@@ -1,9 +1,12 @@
 // One connector as the runtime sees it, however it was configured.
 #pragma once
 
+#include "client/scan.hpp"
 #include "schema/base/shell_word.hpp"
 #include "schema/ownership_offsets.hpp"
 #include "services/connect/runtime/record_selection.hpp"
+
+#include <set>
 
 namespace pessoa::connect {
 
@@ -44,6 +47,7 @@ struct definition {
   repeat_filter passes_repeat = {};                   // from that
   selection_maker make_selection = {};                // may be empty
   std::shared_ptr<record_selection> selection = {};   // from that; `transform` applies it
+  std::set<std::string> latest_topics = {};           // those that `select` reads as latest(topic)
   bool changes_keys = false;
   bool is_staged = false; // a staged_sink, whose `topics` may have patterns
   bool is_shared = false; // a source that declines to own its tables
@@ -56,6 +60,10 @@ struct definition {
   [[nodiscard]] bool is_source() const { return make_source != nullptr; }
   // A source that compares its results with its topic at each opening, and so mends whatever that has lost.
   [[nodiscard]] bool is_view() const { return type == view_type; }
+  // Of a sink's topic: its keys identify rows.
+  [[nodiscard]] bool has_row_keys(const client::topic_info& topic) const {
+    return client::is_compacted(topic) || latest_topics.contains(topic.name);
+  }
   [[nodiscard]] std::string as_owner() const { return (is_view() ? "query " : "source ") + name; }
   // A view has the names of a stream application.
   [[nodiscard]] std::string group() const { return is_view() ? name : state_topic_of(name); }

@@ -22,7 +22,9 @@ inline result<std::optional<key_and_value>> transform_input(const definition& of
   auto readable = record;
   readable.key = decoded.key;
   readable.value = decoded.value;
-  return of.transform(readable);
+  PESSOA_TRY(auto output, of.transform(readable));
+  if (output) output->written_as = decoded.written_as;
+  return output;
 }
 
 // For a record that transform_input() has found bad. A copy that goes on without it must not keep the row's earlier version.

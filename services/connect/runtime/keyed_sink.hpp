@@ -11,6 +11,7 @@ struct kept_rows {
   std::string emptying = {};     // how a person empties that place
   std::string emptying_all = {}; // the same for the whole destination, as sink::how_to_empty() gives it
   bool is_shared = false;        // the place also has the rows of other topics
+  const char* harm = "which no tombstone will delete"; // if they are of a replaced topic
 };
 
 // A second base class of such a sink.

@@ -7,10 +7,16 @@ namespace pessoa::registry {
 class schema_source;
 } // namespace pessoa::registry
 
+namespace pessoa::types {
+struct record_description;
+} // namespace pessoa::types
+
 namespace pessoa::connect {
 
 struct key_and_value {
   std::optional<std::string> key, value;
+  // For a staged sink: the schema by which the value was decoded, if it was. It lives as long as the conversion.
+  const types::record_description* written_as = nullptr;
 };
 
 // For one connector, on its thread. The calls block. The error invalid_record means a bad record; any other fails the task.

@@ -20,6 +20,11 @@ struct stale_copy {
   [[nodiscard]] std::string as_warning() const { return why.message + "; " + why.hint; }
 };
 
+// Empty if a replacement of the topic does the destination no harm.
+std::string tracked_id(const definition& of, const client::topic_info& topic) {
+  return of.is_staged || of.has_row_keys(topic) ? topic.id : std::string{};
+}
+
 // Empty if the key is missing.
 std::string position_or_empty(const positions& stored, std::string_view prefix, const std::string& topic) {
   const auto found = stored.find(joined(prefix, topic));
@@ -32,9 +37,9 @@ result<std::optional<stale_copy>> find_stale_copy(const std::string& connector, 
   PESSOA_TRY(const auto rows, find_rows_of_topic(to, partition, former_id));
   if (rows.emptying_all.empty()) return std::optional<stale_copy>{};
   const bool blocks = dynamic_cast<keyed_sink*>(&to) != nullptr;
-  const auto message = joined("topic ", partition.topic.name, " was deleted and created again, and ",
-                              rows.place, blocks ? " still has" : " may have",
-                              " rows of the former topic, which no tombstone will delete");
+  const auto message =
+      joined("topic ", partition.topic.name, " was deleted and created again, and ", rows.place,
+             blocks ? " still has" : " may have", " rows of the former topic, ", rows.harm);
   const auto exact = blocks && !rows.is_shared ? rows.emptying + ", and the sink goes on by itself"
                                                : joined("stop the sink, ", rows.emptying_all,
                                                         ", and run: ", reset_command(connector));
@@ -126,7 +131,7 @@ routine<void> adopt_input(context& shared, std::shared_ptr<sink> destination,
     told.warnings.push_back(warning);
     shared.report(told);
   }
-  records.push_back(input_record(topic));
+  records.push_back(input_record(shared.of(), topic));
   PESSOA_AWAIT_CHECK(shared.writer.write(shared.state_topic.info.name, std::move(records)));
   co_return result<void>{};
 }
@@ -138,9 +143,9 @@ std::string replaced_id(const positions& stored, const client::topic_info& topic
   return continues_topic(topic, id) ? std::string{} : id;
 }
 
-client::record input_record(const client::topic_info& topic) {
-  return position_record(0, joined(input_prefix, topic.name),
-                         client::is_compacted(topic) ? std::optional{topic.id} : std::nullopt);
+client::record input_record(const definition& of, const client::topic_info& topic) {
+  const auto id = tracked_id(of, topic);
+  return position_record(0, joined(input_prefix, topic.name), id.empty() ? std::nullopt : std::optional{id});
 }
 
 routine<void> judge_replaced_input(context& shared, std::shared_ptr<sink_share> share,
@@ -153,7 +158,7 @@ routine<void> judge_replaced_input(context& shared, std::shared_ptr<sink_share> 
   shared.report(told);
   while (share->is_judging_input)
     PESSOA_AWAIT_CHECK(shared.cluster.yield(client::buffer_pause));
-  const auto id = client::is_compacted(topic) ? topic.id : std::string{};
+  const auto id = tracked_id(shared.of(), topic);
   if (position_or_empty(share->marks, input_prefix, topic.name) == id) co_return result<void>{};
   const judging_turn turn{share};
   PESSOA_AWAIT_CHECK(adopt_input(shared, share->destination, partition));

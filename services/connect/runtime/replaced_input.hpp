@@ -1,5 +1,5 @@
-// Notices that a sink's compacted topic was deleted and created again. No tombstone of the new topic removes the keys that
-// the destination has from the former one. docs/internals/formats/connect.md
+// Notices that a sink's topic was deleted and created again. No tombstone of the new topic removes the keys that the
+// destination has from the former one, and a staged sink would store their offsets again. docs/internals/formats/connect.md
 #pragma once
 
 #include "services/connect/runtime/sink_runner.hpp"
@@ -18,6 +18,6 @@ void check_replaced_input(const std::string& connector, const stored_state& stor
 // The stored id of the topic's predecessor; empty if it has none. `topic` is as sinks know it.
 std::string replaced_id(const positions& stored, const client::topic_info& topic);
 // From this record on, the destination's keys count as those of this topic.
-client::record input_record(const client::topic_info& topic);
+client::record input_record(const definition& of, const client::topic_info& topic);
 
 } // namespace pessoa::connect

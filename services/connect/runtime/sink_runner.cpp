@@ -120,6 +120,13 @@ struct sink_runner::buffer {
     return {};
   }
 
+  [[nodiscard]] record_writers writers_at(const std::vector<size_t>& indexes) const {
+    record_writers out;
+    for (const auto index : indexes)
+      out.push_back(entries[index].changed != nullptr ? entries[index].changed->written_as : nullptr);
+    return out;
+  }
+
   [[nodiscard]] std::vector<client::received> records_at(const std::vector<size_t>& indexes) const {
     std::vector<client::received> out;
     out.reserve(indexes.size());
@@ -199,7 +206,7 @@ std::string sink_runner::describe(int64_t offset) const {
 routine<void> sink_runner::serve() {
   for (;;) {
     PESSOA_AWAIT(auto outcome, serve_session());
-    if (outcome || !share_->is_stepping() || !is_new_start(outcome.error())) {
+    if (outcome || !(share_->is_stepping() || topic_staging_) || !is_new_start(outcome.error())) {
       if (!outcome && steps_) steps_->note_failure(name());
       co_return outcome;
     }
@@ -237,6 +244,7 @@ routine<void> sink_runner::copy_records(session& at) {
       PESSOA_AWAIT_CHECK(commit(at, at.from));
     const bool flushes = is_due(at);
     if (flushes) PESSOA_AWAIT_CHECK(flush(at));
+    if (staging_) at.reader->pause(at.holds_records() && cluster.now() >= at.moved_at + holding_time_max);
     if (topic_staging_ && !closing()) PESSOA_AWAIT_CHECK(follow_staging(at));
     if (steps_ && !closing()) PESSOA_AWAIT_CHECK(follow_steps(at));
     if (steps_ ? steps_->is_sound()
@@ -245,7 +253,7 @@ routine<void> sink_runner::copy_records(session& at) {
     // A sink that was moved to the end is not done before a fetch has told what it has missed.
     const bool is_checked = at.at_end || at.deletions.read_end(at.next) >= at.next;
     if (!attempts_.failing() && is_checked) attempts_.status.state = "running";
-    if (steps_) show_wait();
+    if (staging_) show_wait();
     attempts_.status.gauges["lag"] =
         std::max<int64_t>(0, at.reader->end() - (staging_ ? at.group_offset : at.from));
     if (closing() && at.from == at.next) co_return result<void>{};
@@ -260,12 +268,13 @@ routine<void> sink_runner::follow_staging(session& at) {
   auto& cluster = context_.cluster;
   PESSOA_CO_CHECK(staging_->check(at.generation));
   const auto end = share_->ends.find(at_);
-  const bool has_arrived =
-      end != share_->ends.end() ? at.from >= end->second : at.at_end && at.from == at.next;
+  const bool has_arrived = end != share_->ends.end() ? at.from >= end->second
+                           : gate() != nullptr       ? gate()->is_at_cut() || gate()->is_at_end()
+                                                     : at.at_end && at.from == at.next;
   if (end != share_->ends.end() && std::exchange(at.last_end, end->second) != end->second)
     topic_staging_->catch_up_again();
   topic_staging_->note_progress(at_.partition, std::max<int64_t>(0, at.reader->end() - at.from), has_arrived);
-  if (topic_staging_->is_commit_due()) PESSOA_AWAIT_CHECK(topic_staging_->commit(at.generation));
+  PESSOA_AWAIT_CHECK(topic_staging_->advance(at.generation));
   const auto durable = staging_->durable_offset(at_);
   if (durable >= at.awaited_end) {
     at.awaited_end = at.reader->end();
@@ -294,7 +303,7 @@ routine<void> sink_runner::commit_durable(session& at) {
 // A commit that is under way may lack this task's last batch, so it can take two.
 routine<void> sink_runner::commit_staged(session& at) {
   PESSOA_CO_CHECK(staging_->check(at.generation));
-  while (staging_->durable_offset(at_) < at.from)
+  while (staging_->durable_offset(at_) < at.from && topic_staging_->may_commit())
     PESSOA_AWAIT_CHECK(topic_staging_->commit(at.generation));
   if (at.from != at.group_offset) PESSOA_AWAIT_CHECK(commit(at, at.from));
   co_return result<void>{};
@@ -304,7 +313,6 @@ routine<void> sink_runner::commit_staged(session& at) {
 
 routine<void> sink_runner::follow_steps(session& at) {
   PESSOA_CO_CHECK(steps_->check(at.generation));
-  at.reader->pause(at.holds_records() && context_.cluster.now() >= at.moved_at + holding_time_max);
   if (at_ == *steps_->partitions().begin()) PESSOA_AWAIT_CHECK(steps_->advance());
   PESSOA_AWAIT_CHECK(commit_durable(at));
   co_return steps_->check(at.generation);
@@ -322,7 +330,7 @@ void sink_runner::show_wait() {
   auto& status = attempts_.status;
   if (attempts_.failing()) {
     shows_wait_ = false;
-  } else if (const auto reason = steps_->describe_wait(); !reason.empty()) {
+  } else if (const auto reason = staging_->describe_wait(); !reason.empty()) {
     if (status.error != reason) status.error_ms = context_.cluster.core()->wall().value();
     status.state = "waiting";
     status.error = reason;
@@ -389,6 +397,7 @@ routine<void> sink_runner::open(session& at) {
   if (staging_) {
     PESSOA_CO_CHECK(staging_->check(at.generation));
     staging_->note_opened(at_, at.from);
+    if (topic_staging_ && gate() != nullptr) gate()->join(at.partition->topic, at_, at.from);
     at.group_offset = staging_->durable_offset(at_);
     at.renew_offset_at = context_.cluster.now() + offset_renewal_interval;
   }
@@ -642,16 +651,16 @@ pending<bool> sink_runner::commit(const session& at, int64_t offset) {
 
 // True if it has got further.
 result<bool> sink_runner::gather(session& at) {
-  if (steps_) PESSOA_CHECK(steps_->check(at.generation));
+  if (staging_) PESSOA_CHECK(staging_->check(at.generation));
   const auto before = at.next;
-  const auto end = steps_ ? steps_->end_of(at_) : INT64_MAX;
+  const auto end = gate() != nullptr ? gate()->end_of(at_) : INT64_MAX;
   while (!at.missed && !closing() && !memory_is_full() && at.payload_bytes < share_->limits.bytes) {
     if (!at.holds_records()) PESSOA_CHECK(fetch(at));
     const auto count_before = at.gathered->entries.size();
     if (end) take_fetched(at, *end);
     if (at.gathered->entries.size() == count_before) break;
   }
-  if (steps_) steps_->note_reading(at_, {at.fetched_position(), at.holds_records(), at.at_end});
+  if (gate() != nullptr) gate()->note_reading(at_, {at.fetched_position(), at.holds_records(), at.at_end});
   if (at.next > at.from && !at.since) at.since = context_.cluster.now();
   return at.next > before;
 }
@@ -663,7 +672,7 @@ result<void> sink_runner::fetch(session& at) {
   if (!slice && slice.error().code == ec::offset_out_of_range)
     return expired_input(context_.of().name, at_, at.next, ": " + slice.error().message);
   if (!slice) return slice.error();
-  if (steps_ && slice->has_met_compaction) steps_->note_compaction();
+  if (gate() != nullptr && slice->has_met_compaction) gate()->note_compaction();
   at.missed = std::move(slice->missed);
   at.at_end = slice->at_end_as_of.has_value();
   at.fetched = std::move(slice->records);
@@ -767,10 +776,9 @@ routine<void> sink_runner::flush(session& at) {
   co_return result<void>{};
 }
 
-// Only a compacted topic says that its keys identify the destination's rows.
 routine<void> sink_runner::check_keys(session& at) {
   const auto& topic = at.partition->topic;
-  if (!client::is_compacted(topic) || topic.partitions.size() == 1) co_return result<void>{};
+  if (!context_.of().has_row_keys(topic) || topic.partitions.size() == 1) co_return result<void>{};
   const bool is_first = !at.keeps_table;
   if (is_first) {
     const std::function<result<std::string>()> ask = [to = share_->destination, partition = at.partition] {
@@ -829,6 +837,8 @@ routine<size_t> sink_runner::write_part(session& at, size_t first, size_t& count
                            [partition = at.partition, all = at.gathered, offered, from = at.from, next,
                             owner = steps_ ? steps_->owner() : ""](sink& to) {
                              const sink_batch batch{*partition, from, next, all->records_at(offered)};
+                             if (auto* staged = dynamic_cast<staged_sink*>(&to))
+                               staged->note_writers(all->writers_at(offered));
                              return owner.empty()
                                         ? to.write(batch)
                                         : dynamic_cast<stepping_sink&>(to).write_in_step(owner, batch);
@@ -891,7 +901,7 @@ routine<void> sink_runner::set_aside(session& at, size_t first, size_t last) {
     }
   }
   PESSOA_AWAIT_CHECK(context_.writer.write(context_.of().dead_letter_topic(), std::move(letters)));
-  if (steps_ && dead_letters_.size() < dead_letters_remembered) dead_letters_.insert_range(origins);
+  if (staging_ && dead_letters_.size() < dead_letters_remembered) dead_letters_.insert_range(origins);
   co_return result<void>{};
 }
 

@@ -32,6 +32,7 @@ private:
   routine<void> follow_steps(session& at);
   routine<void> leave_steps(session& at);
   void show_wait();
+  [[nodiscard]] cut_gate* gate() const { return staging_ ? staging_->gate() : nullptr; }
   routine<void> check_no_cuts(session& at);
   routine<int64_t> find_log_start();
   routine<void> open_selection(session& at);

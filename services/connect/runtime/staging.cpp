@@ -1,5 +1,6 @@
 #include "services/connect/runtime/staging.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace pessoa::connect {
@@ -9,7 +10,13 @@ result<void> staging::check(uint64_t generation) const {
 }
 
 void staging::note_opened(const client::topic_partition& at, int64_t offset) {
-  progress_.try_emplace(at, partition_progress{offset, offset});
+  // The sink may have staged the beginning of a batch that it has refused.
+  auto& staged = progress_.try_emplace(at, partition_progress{offset, offset}).first->second.staged;
+  staged = std::max(staged, offset);
+}
+
+cut_gate staging::make_gate(std::string owner) {
+  return {context_, std::move(owner), [this](const auto& at) { return progress_.at(at).staged; }};
 }
 
 void staging::note_staged(const client::topic_partition& at, int64_t next, const record_counts& counts) {

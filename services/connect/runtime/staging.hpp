@@ -3,7 +3,7 @@
 // A failure drops what all of them have staged. So it starts a new generation, and tasks of the old one end their session.
 #pragma once
 
-#include "services/connect/runtime/context.hpp"
+#include "services/connect/runtime/cut_gate.hpp"
 
 #include <map>
 
@@ -19,6 +19,10 @@ public:
   [[nodiscard]] result<void> check(uint64_t generation) const;
   // In this generation.
   [[nodiscard]] bool has_committed() const { return has_committed_; }
+  // Null if the partitions have no cuts. It is valid until the generation ends.
+  [[nodiscard]] virtual cut_gate* gate() = 0;
+  // For the status: why fetched records are not stored. Empty while commits follow each other.
+  [[nodiscard]] virtual std::string describe_wait() const = 0;
 
   // -- of one partition ---
   void note_opened(const client::topic_partition& at, int64_t offset);
@@ -41,6 +45,7 @@ protected:
 
   explicit staging(context& shared) : context_(shared) {}
 
+  [[nodiscard]] cut_gate make_gate(std::string owner);
   void end_generation(const error& why);
   [[nodiscard]] commit_content begin_commit();
   // Requires: the generation has not ended since begin_commit().

@@ -1,4 +1,6 @@
 // The commits of one topic of a staged sink. The tasks of its partitions share this object, and any of them may drive a call.
+//
+// A topic with cuts is staged from one cut to the next, and committed only at one. docs/internals/protocols/cuts.md
 #pragma once
 
 #include "services/connect/runtime/staged_sink.hpp"
@@ -32,9 +34,14 @@ public:
   void catch_up_again() { has_caught_up_ = false; }
 
   // -- of all ---
-  [[nodiscard]] bool is_commit_due() const;
+  [[nodiscard]] cut_gate* gate() override { return gate_ ? &*gate_ : nullptr; }
+  [[nodiscard]] std::string describe_wait() const override { return gate_ ? gate_->awaited() : ""; }
+  // Commits, or looks for the next cut, if that is due.
+  routine<void> advance(uint64_t generation);
+  // The staged records show no part of a transaction of the topic's owner.
+  [[nodiscard]] bool may_commit() const;
   [[nodiscard]] duration until_commit() const { return commit_at_ - context_.cluster.now(); }
-  // Commits, or waits for the call that is under way.
+  // Commits, or waits for the call that is under way. Requires: may_commit().
   routine<void> commit(uint64_t generation);
   // In this generation.
   [[nodiscard]] bool has_caught_up() const { return has_caught_up_; }
@@ -49,8 +56,12 @@ private:
   routine<void> finish_call();
   routine<void> run_opening(client::topic_info topic);
   routine<void> run_commit();
+  routine<void> run_search();
+  routine<std::string> find_owner();
   template <class Call>
   routine<void> call_sink(Call call);
+  [[nodiscard]] bool is_commit_due() const;
+  [[nodiscard]] bool needs_cut();
   [[nodiscard]] bool have_all_arrived() const;
   [[nodiscard]] bool has_staged() const;
 
@@ -62,6 +73,7 @@ private:
   std::map<int32_t, arrival> arrivals_;
   instant commit_at_{}, report_at_{};
   bool has_caught_up_ = false, was_idle_ = false;
+  std::optional<cut_gate> gate_; // a task that has left stays in it, with its last reading
   std::optional<routine<void>> call_;
 };
 

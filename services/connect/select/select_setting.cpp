@@ -11,6 +11,8 @@ namespace pessoa::connect {
 
 namespace {
 
+using reading = sql::source_syntax::reading;
+
 constexpr const char* select_key = "select";
 
 // Empty after a mistake.
@@ -45,7 +47,7 @@ void refuse_misfits(settings& given, const definition& of, const std::vector<sel
       given.refuse(select_key, "reads FROM " + each.topic + ", which is not in topics");
     if (of.is_source() && each.reads_position)
       given.refuse(select_key, "reads _partition or _offset, which a source's records do not have yet");
-    if (of.is_source() && each.read_as == sql::source_syntax::reading::changes)
+    if (of.is_source() && each.read_as == reading::changes)
       given.refuse(select_key, "reads changes(), which only a sink can; write FROM " + each.topic);
   }
   for (const auto& topic : of.topics)
@@ -64,6 +66,11 @@ void add_key_entry(const select_statement& of, std::map<std::string, uint32_t>& 
 
 } // namespace
 
+bool select_effects::is_table(const client::topic_info& topic) const {
+  const auto chosen = read_as_table.find(topic.name);
+  return !drops_keys && (chosen != read_as_table.end() ? chosen->second : client::is_compacted(topic));
+}
+
 select_effects read_select_effects(settings& given) {
   if (!given.has(select_key)) return {};
   const auto all = compile_all(given, {});
@@ -72,6 +79,8 @@ select_effects read_select_effects(settings& given) {
     out.changes_values = out.changes_values || each.form != select_statement::value_form::unchanged;
     out.changes_keys = out.changes_keys || each.key != nullptr;
     out.drops_keys = out.drops_keys && each.drops_keys;
+    if (each.read_as != reading::by_topic || each.drops_keys)
+      out.read_as_table[each.topic] = each.read_as == reading::latest && !each.drops_keys;
   }
   return out;
 }
@@ -106,6 +115,7 @@ void read_select(settings& given, definition& into) {
   for (size_t i = 0; i < all.size(); ++i) {
     if (into.is_source()) add_key_entry(all[i], into.digest);
     rules.texts[all[i].topic] = texts[i];
+    if (all[i].read_as == reading::latest) into.latest_topics.insert(all[i].topic);
     into.changes_keys = into.changes_keys || all[i].key != nullptr;
   }
   into.make_selection = [rules](const client::cluster& cluster,

@@ -6,6 +6,7 @@
 #include "services/types/description.hpp"
 
 #include <functional>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -15,7 +16,11 @@ namespace pessoa::connect {
 // The effects of `select` on the records of any topic. All false without the setting, or with a mistake in it.
 struct select_effects {
   bool changes_values = false, changes_keys = false;
-  bool drops_keys = false; // of all topics
+  bool drops_keys = false;                        // of all topics
+  std::map<std::string, bool> read_as_table = {}; // by topic, if its statement has latest() or changes()
+
+  // Whether a destination has the latest row of each key, and not all records.
+  [[nodiscard]] bool is_table(const client::topic_info& topic) const;
 };
 select_effects read_select_effects(settings& given);
 
@@ -29,7 +34,7 @@ using selection_describer =
 // Requires: the setting is given.
 selection_describer read_selection_describer(settings& given);
 
-// Sets `make_selection` and `changes_keys`, if the setting is given. Requires: `into` has its type and topics.
+// Sets `make_selection`, `latest_topics` and `changes_keys`, if the setting is given. Requires: `into` has its type and topics.
 void read_select(settings& given, definition& into);
 
 } // namespace pessoa::connect

@@ -5,6 +5,7 @@
 #include "schema/base/shell_word.hpp"
 #include "schema/error_reasons.hpp"
 #include "services/program/values.hpp"
+#include "services/schemas/load_publisher.hpp"
 #include "services/types/alternatives.hpp"
 
 #include <algorithm>
@@ -13,7 +14,7 @@ namespace pessoa::cli {
 
 namespace {
 
-constexpr std::string_view load_publisher = "CSV load";
+using schemas::load_publisher;
 
 types::data_type stored_type(const formats::declared_column& column) {
   if (column.type == formats::column_type::number) return {types::data_kind::decimal};

@@ -12,7 +12,6 @@ namespace pessoa::connect {
 
 namespace {
 
-constexpr size_t response_bytes_max = 32 << 20;
 constexpr std::chrono::seconds request_time_max{600};
 
 bool is_control(char c) { return std::iscntrl(static_cast<unsigned char>(c)) != 0; }
@@ -43,12 +42,13 @@ std::string read_base_url(settings& given, const std::string& fallback) {
 
 // -- requests ---
 
-http_options read_http_options(settings& given) {
+http_options read_http_options(settings& given, size_t response_bytes_max) {
   return {"pessoa-connect/" PESSOA_VERSION, given.path("ca_file"), "ca_file", response_bytes_max,
           request_time_max};
 }
 
-http_client::http_client(settings& given) : transport_(read_http_options(given)) {}
+http_client::http_client(settings& given, size_t response_bytes_max)
+    : transport_(read_http_options(given, response_bytes_max)) {}
 
 result<std::string> http_client::reveal(const secret& hidden) {
   auto text = hidden.reveal();

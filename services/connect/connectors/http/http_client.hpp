@@ -12,12 +12,13 @@ namespace pessoa::connect {
 result<void> check_url(const std::string& url);
 // The setting `url`, without a query or a slash at its end.
 std::string read_base_url(settings& given, const std::string& fallback = {});
+inline constexpr size_t usual_response_bytes_max = 32 << 20;
 // With the setting `ca_file`.
-http_options read_http_options(settings& given);
+http_options read_http_options(settings& given, size_t response_bytes_max = usual_response_bytes_max);
 
 class http_client {
 public:
-  explicit http_client(settings& given);
+  explicit http_client(settings& given, size_t response_bytes_max = usual_response_bytes_max);
 
   // Also remembers it, to keep it out of messages.
   result<std::string> reveal(const secret& hidden);

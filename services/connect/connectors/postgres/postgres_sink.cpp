@@ -11,6 +11,7 @@
 #include "services/connect/connectors/postgres/capture_rules.hpp"
 #include "services/connect/connectors/postgres/column_types.hpp"
 #include "services/connect/connectors/postgres/described_plan.hpp"
+#include "services/connect/connectors/postgres/key_change.hpp"
 #include "services/connect/connectors/postgres/offsets_table.hpp"
 #include "services/connect/connectors/postgres/pgoutput.hpp"
 #include "services/connect/connectors/postgres/step_transaction.hpp"
@@ -146,15 +147,23 @@ public:
   result<rejections> write(const sink_batch& batch) override { return or_disconnect(store(batch, nullptr)); }
   result<rejections> write_in_step(const std::string& owner, const sink_batch& batch) override {
     auto& step = steps_[owner];
+    targets_[batch.of.topic.name].owner = owner;
     PESSOA_CHECK(step.check());
-    auto outcome = or_disconnect(store(batch, &step));
+    auto outcome = or_disconnect(store_in_step(batch, step));
     if (!outcome) step.abandon();
     return outcome;
   }
   result<void> commit_step(const std::string& owner) override {
-    return or_disconnect(steps_[owner].commit());
+    PESSOA_CHECK(or_disconnect(steps_[owner].commit()));
+    for (auto& [topic, each] : targets_)
+      if (each.owner == owner) each.rekeying.reset();
+    return {};
   }
-  void drop_step(const std::string& owner) override { steps_[owner].drop(); }
+  void drop_step(const std::string& owner) override {
+    steps_[owner].drop();
+    for (auto& [topic, each] : targets_)
+      if (each.owner == owner && each.rekeying) each.rekeying->has_emptied_table = false;
+  }
   result<bool> appends(const sink_partition& partition) override {
     auto& to = targets_[partition.topic.name];
     PESSOA_CHECK(or_disconnect(prepare(partition, to)));
@@ -190,6 +199,8 @@ private:
     std::map<int32_t, int64_t> described_until, surveyed_until;
     topic_findings findings;
     std::optional<clock::time_point> undescribed_since;
+    std::string owner; // of its last step
+    std::optional<key_change> rekeying;
   };
 
   template <class T>
@@ -313,7 +324,7 @@ private:
   result<table_plan> plan_for_layout(const std::string& name, target& to) {
     described_topic topic{.name = name,
                           .layout = *to.layout,
-                          .is_table = client::is_compacted(*to.described) && !selected_.drops_keys,
+                          .is_table = selected_.is_table(*to.described),
                           .shares_table = shares_table(name),
                           .strays = to.strays};
     PESSOA_TRY(topic.refill, advice_to_refill(to));
@@ -509,6 +520,7 @@ private:
     to.surveyed_until.erase(partition.index);
     PESSOA_CHECK(prepare(partition, to, /*is_opening=*/true));
     PESSOA_TRY(const auto stored, offsets_of(to).open(partition));
+    if (to.rekeying && to.rekeying->is_past(partition, stored)) to.rekeying.reset();
     return std::optional{stored};
   }
 
@@ -536,8 +548,46 @@ private:
   }
 
   void note_topic(const client::topic_info& topic, target& to) const {
-    to.findings.is_compacted = client::is_compacted(topic);
+    to.findings.is_compacted = client::is_compacted(topic) || selected_.is_table(topic);
     to.findings.is_reshaped_by_select = selected_.changes_values || selected_.changes_keys;
+  }
+
+  // Only a table that the sink has created is known to have no rows of others.
+  result<void> check_may_be_emptied(const target& to, const client::topic_info& topic) {
+    if (rules_.creates && !shares_table(topic.name)) return {};
+    PESSOA_CHECK(connect());
+    PESSOA_TRY(const auto rows, server_->query("SELECT FROM " + to.table.name + " LIMIT 1"));
+    PESSOA_TRY(const bool has_written, shares_table(topic.name) ? offsets_of(to).has_written(topic) : true);
+    if (rows.size() == 0 || !has_written) return {};
+    return blocked(
+        joined("the view that writes topic ", topic.name, " has given its rows other keys, and ",
+               to.table.name, " has rows under the former ones"),
+        shares_table(topic.name)
+            ? joined("stop the sink, ", truncation_of(to, true), ", and run: ", reset_command(name_))
+            : truncation_of(to, false) + ", and the sink fills it again by itself");
+  }
+
+  result<rejections> store_in_step(const sink_batch& batch, step_transaction& step) {
+    auto& to = targets_[batch.of.topic.name];
+    if (auto later = to.table.has_key() ? key_change::find(batch, to.rekeying) : std::nullopt) {
+      to.rekeying = std::move(later);
+      return starts_again("topic " + batch.of.topic.name + " has other keys");
+    }
+    if (!to.rekeying) return store(batch, &step);
+    if (!to.rekeying->has_emptied_table) PESSOA_CHECK(check_may_be_emptied(to, batch.of.topic));
+    sink_batch current{batch.of, batch.from, batch.next, {}};
+    std::vector<size_t> indexes;
+    for (size_t i = 0; i < batch.records.size(); ++i)
+      if (!to.rekeying->supersedes(batch.records[i])) {
+        current.records.push_back(batch.records[i]);
+        indexes.push_back(i);
+      }
+    PESSOA_TRY(auto refused, store(current, &step));
+    for (auto& each : refused)
+      if (each.index && *each.index < indexes.size()) each.index = indexes[*each.index];
+    to.rekeying->has_emptied_table = to.rekeying->has_emptied_table || refused.empty();
+    events_.counts["records_filtered"] += std::ssize(batch.records) - std::ssize(indexes);
+    return refused;
   }
 
   // Without a step, the batch is a transaction.
@@ -616,6 +666,9 @@ private:
       PESSOA_TRY(const bool is_unchanged, batch.records.empty() ? true : to.table.lock(*server));
       if (is_unchanged) {
         if (step == nullptr) PESSOA_CHECK(offsets_of(to).advance(batch));
+        if (step != nullptr && to.rekeying && !to.rekeying->has_emptied_table && rules_.creates
+            && !shares_table(batch.of.topic.name))
+          PESSOA_CHECK(server->query("DELETE FROM " + to.table.name));
         return row_writer{*server, to.table, to, checks, decoded_, to.findings, ending};
       }
       if (round == rounds_max) return unavailable(to.table.name + " keeps changing");

@@ -5,7 +5,6 @@
 #include "schema/base/text.hpp"
 #include "services/connect/connectors/chain_sink.hpp"
 #include "services/connect/connectors/findings.hpp"
-#include "services/connect/connectors/http/http_client.hpp"
 
 namespace pessoa::connect {
 
@@ -68,7 +67,7 @@ s3_headers read_encryption(settings& given) {
   return s3_encryption_headers(kind == "none" ? "" : kind, key);
 }
 
-s3_bucket::s3_bucket(settings& given, const std::string& bucket)
+s3_bucket::s3_bucket(settings& given, const std::string& bucket, size_t response_bytes_max)
     : region_(read_plain_name(given, "region", "us-east-1")),
       bucket_(bucket.empty() ? read_plain_name(given, "bucket", "") : bucket),
       url_(read_base_url(given, s3_endpoint::amazon_url(region_))),
@@ -76,7 +75,7 @@ s3_bucket::s3_bucket(settings& given, const std::string& bucket)
       session_token_(given.secret("session_token")), login_(read_login(given, region_, url_)),
       client_({{url_, bucket_, read_host_addressing(given, url_), region_},
                bucket_,
-               read_http_options(given),
+               read_http_options(given, response_bytes_max),
                connector_remedies}) {
   if (access_key_ || session_token_) given.require("secret_key");
   if (secret_key_) given.require("access_key");

@@ -3,6 +3,7 @@
 
 #include "pessoa/connect.hpp"
 #include "schema/http/s3_client.hpp"
+#include "services/connect/connectors/http/http_client.hpp"
 
 namespace pessoa::connect {
 
@@ -13,7 +14,8 @@ class s3_bucket {
 public:
   // Reads url, region, bucket, addressing, access_key, secret_key, session_token, credentials_from, profile and ca_file.
   // `bucket` takes the place of that setting.
-  explicit s3_bucket(settings& given, const std::string& bucket = {});
+  explicit s3_bucket(settings& given, const std::string& bucket = {},
+                     size_t response_bytes_max = usual_response_bytes_max);
 
   // These three give an error only if a secret of the settings is missing; outcome_of() has all others.
   // A failure that may pass is repeated.
