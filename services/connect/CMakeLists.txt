@@ -104,6 +104,7 @@ pessoa_library(pessoa_connectors PRECOMPILED pessoa_cli_headers
     connectors/postgres/catalogue.cpp
     connectors/postgres/change_decoder.cpp
     connectors/postgres/change_stream.cpp
+    connectors/postgres/column_history.cpp
     connectors/postgres/column_types.cpp
     connectors/postgres/described_plan.cpp
     connectors/postgres/enum_types.cpp
@@ -115,7 +116,10 @@ pessoa_library(pessoa_connectors PRECOMPILED pessoa_cli_headers
     connectors/postgres/record_columns.cpp
     connectors/postgres/replication_slot.cpp
     connectors/postgres/row_layout.cpp
+    connectors/postgres/row_parser.cpp
+    connectors/postgres/row_statements.cpp
     connectors/postgres/row_writer.cpp
+    connectors/postgres/rounding.cpp
     connectors/postgres/step_transaction.cpp
     connectors/postgres/table_description.cpp
     connectors/postgres/table_reader.cpp

@@ -23,4 +23,4 @@ pessoa_library(pessoa_formats
     text_encoding.cpp
     value_output.cpp
   LINK pessoa_program_words
-  PRIVATE_LINK pessoa_wire)
+  PRIVATE_LINK pessoa_wire PkgConfig::simdjson)

@@ -6,6 +6,7 @@
 #include "services/formats/text_encoding.hpp"
 
 #include <nlohmann/json.hpp>
+#include <simdjson.h>
 
 namespace pessoa::formats {
 
@@ -35,6 +36,13 @@ std::string_view take_json_value(std::string_view& rest) {
   return value;
 }
 
+// simdjson declines long integers, and its buffers never shrink.
+bool is_ordinary_json(std::string_view text) {
+  constexpr size_t bytes_max = 256 << 10;
+  thread_local simdjson::dom::parser parser{bytes_max};
+  return parser.parse(text.data(), text.size()).error() == simdjson::SUCCESS;
+}
+
 std::string describe_json_error(std::string_view text) {
   if (!is_utf8(text))
     return std::string{"not UTF-8; "} + iconv_remedy + "; binary data is written as {\"base64\":\"...\"}";
@@ -53,7 +61,7 @@ std::string describe_json_error(std::string_view text) {
 } // namespace
 
 result<std::string_view> validate_json_object(std::string_view text) {
-  if (!json_io::is_valid(text))
+  if ((text.empty() || !is_ordinary_json(text)) && !json_io::is_valid(text))
     return error{ec::invalid_record, describe_json_error(text) + ": " + pessoa::quoted(text)};
   auto rest = text.substr(marked_encoding(text) == "UTF-8" ? 3 : 0);
   auto start = rest.find_first_not_of(" \t\r\n");
@@ -63,7 +71,9 @@ result<std::string_view> validate_json_object(std::string_view text) {
 }
 
 std::vector<json_member> json_members(std::string_view object) {
+  constexpr size_t usual_count = 16;
   std::vector<json_member> members;
+  members.reserve(usual_count);
   object.remove_prefix(1);
   for (auto name = take_json_value(object); !name.empty(); name = take_json_value(object))
     members.push_back({json_text(name), take_json_value(object)});

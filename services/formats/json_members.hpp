@@ -1,6 +1,6 @@
 // Splits a JSON text into its members without converting them, so that numbers, escapes and spaces keep their bytes.
 //
-// nlohmann validates the text and decodes strings; its tree would turn 1.10 into 1.1 and round long integers.
+// simdjson and nlohmann validate the text, and the latter decodes strings. Their trees would turn 1.10 into 1.1 and round long integers.
 #pragma once
 
 #include "schema/base/result.hpp"

@@ -1,5 +1,6 @@
 """The PostgreSQL sink on a real server: bad records and bad destinations, changed tables, and tables that follow a description."""
 import json
+import re
 import subprocess
 import unittest
 
@@ -116,29 +117,42 @@ class OnPostgres(SinkWorld):
         self.assert_reasons({1: "discarded", 2: "discarded", 3: "kept the row", 4: "kept the row", 5: "may hide", 8: "discarded"})
 
     @long_test
-    def test_rows_that_a_trigger_moves_to_child_tables_are_written(self):
+    def test_a_table_with_children_needs_a_primary_key(self):
         self.sql("""
             CREATE TABLE t (id int); CREATE TABLE child () INHERITS (t);
             CREATE FUNCTION route() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO child VALUES (NEW.*); RETURN NULL; END';
             CREATE TRIGGER route BEFORE INSERT ON t FOR EACH ROW EXECUTE FUNCTION route()""")
         self.put({"id": 1})
+        self.check_finds(self.sink(), "has child tables and no primary key")
+        self.sql("ALTER TABLE t ADD PRIMARY KEY (id)")
         self.catch_up(self.sink())
         self.assertEqual(self.sql("TABLE child"), ["1"])
 
-    def test_values_are_rounded_with_a_warning_or_as_the_setting_says(self):
+    def test_values_are_rounded_only_if_the_setting_allows_it(self):
         self.sql("""CREATE DOMAIN price AS numeric(6, 2);
                     CREATE TABLE t (id int PRIMARY KEY, n numeric(6, 2), p price, day date, at timestamptz(0), wall timestamp)""")
         exact = {"n": 1.5, "p": "2.500", "day": "2026-01-02", "at": "2026-01-02T03:04:05+01:00", "wall": "2026-01-02T03:04:05Z"}
         changed = {"n": 1.005, "p": "0.001", "day": "2026-01-02 10:00", "at": "2026-01-02 03:04:05.5Z", "wall": "2026-01-02 03:04:05+01"}
         self.put({"id": 0, **exact}, *({"id": n, **exact, name: value} for n, (name, value) in enumerate(changed.items(), 1)), {"id": 9})
-        self.is_blocked(self.sink(allow_rounding=False), "offset 1: column 'n' would store '1.005' as '1.01'")
-        self.catch_up(self.sink(allow_rounding=False, on_bad_record="dead-letter"))
+        self.is_blocked(self.sink(), "offset 1: column 'n' would store '1.005' as '1.01'.*allow_rounding = true")
+        self.catch_up(self.sink(on_bad_record="dead-letter"))
         self.assert_reasons({n: f"column '{name}' would store" for n, name in enumerate(changed, 1)})
         self.put({"id": 10, "n": 1.005})
-        self.assertNotIn("rounds values", self.catch_up(self.sink(allow_rounding=True)))
-        self.put({"id": 11, "n": 2.005})
-        self.assertIn("rounds values: column 'n' would store '2.005' as '2.01'", self.catch_up(self.sink()))
-        self.assertEqual(self.sql("SELECT id, n, p FROM t ORDER BY id"), ["0|1.50|2.50", "9||", "10|1.01|", "11|2.01|"])
+        self.catch_up(self.sink(allow_rounding=True))
+        self.assertEqual(self.sql("SELECT id, n, p FROM t ORDER BY id"), ["0|1.50|2.50", "9||", "10|1.01|"])
+
+    def test_rounding_is_noticed_in_ranges_composites_and_offsets(self):
+        self.sql("""CREATE TYPE item AS (name text, price numeric(6, 2));
+                    CREATE TABLE t (id int PRIMARY KEY, days daterange, spans tsrange[], many datemultirange, item item, items item[],
+                                    clock time)""")
+        exact = [("days", "[2026-01-01, 2026-01-05]"), ("days", "empty"), ("days", "(,infinity)"), ("many", "{[2026-01-01,2026-01-05)}"),
+                 ("spans", ['["2026-01-01 10:00:00.5",)']), ("item", {"price": 1.5, "name": "a"}), ("item", "(a,1.50)"),
+                 ("items", [{"price": 1}]), ("clock", "10:00:00.5"), ("clock", "10:00+00")]
+        changed = [("days", "[2026-01-01 10:00,)"), ("many", "{[2026-01-01,2026-01-05 10:00)}"), ("spans", ["[2026-01-01 10:00+01,)"]),
+                   ("item", {"price": 1.005}), ("item", "(a,1.005)"), ("items", [{"price": 1.005}]), ("clock", "10:00+01")]
+        self.put(*({"id": n, name: value} for n, (name, value) in enumerate(exact + changed)))
+        self.catch_up(self.sink(on_bad_record="dead-letter"))
+        self.assert_reasons({n: f"column '{name}' would store" for n, (name, _) in enumerate(changed, len(exact))})
 
     @long_test
     def test_rounding_is_noticed_in_floats_money_arrays_times_and_strings(self):
@@ -155,19 +169,17 @@ class OnPostgres(SinkWorld):
                    ("at", "2026-01-02T03:04:05.123456001Z"), ("ats", ["2026-01-02 03:04:05+01"]), ("span", "0.0000001 seconds"),
                    ("s", "ab "), ("ss", ["ab "]), ("n", "x" * 64)]
         self.put(*({"id": n, name: value} for n, (name, value) in enumerate(exact + changed)), {"id": 99, "s": "abc"})
-        self.catch_up(self.sink(allow_rounding=False, on_bad_record="dead-letter"))
+        self.catch_up(self.sink(on_bad_record="dead-letter"))
         self.assert_reasons({99: "too long", **{n: f"column '{name}' would store" for n, (name, _) in enumerate(changed, len(exact))}})
         self.assertEqual(self.sql("SELECT count(*) FROM t"), [str(len(exact))])
 
     @long_test
-    def test_rounding_is_noticed_beside_a_tombstone_which_still_deletes_its_rounded_key(self):
-        self.sql("CREATE TABLE t (id numeric(6, 2) PRIMARY KEY, n numeric(6, 2)); INSERT INTO t VALUES (1.005), (2.005)")
-        tombstones = [(json.dumps({"id": key}), None) for key in (1.005, 2.005)]
-        self.put_records("shop.t", tombstones[0], (None, '{"id":3,"n":1}'))
-        self.assertNotIn("rounds values", self.catch_up(self.sink()))
-        self.put_records("shop.t", tombstones[1], (None, '{"id":4,"n":1.005}'))
-        self.assertIn("rounds values: column 'n'", self.catch_up(self.sink()))
-        self.assertEqual(self.sql("TABLE t ORDER BY id"), ["3.00|1.00", "4.00|1.01"])
+    def test_a_tombstone_deletes_its_rounded_key_only_if_rounding_is_allowed(self):
+        self.sql("CREATE TABLE t (id numeric(6, 2) PRIMARY KEY); INSERT INTO t VALUES (1.005), (2.005)")
+        for key, settings in ((1.005, {}), (2.005, {"allow_rounding": True})):
+            self.put_records("shop.t", (json.dumps({"id": key}), None))
+            self.catch_up(self.sink(**settings))
+        self.assertEqual(self.sql("TABLE t"), ["1.01"])
 
     def test_identity_columns_and_domains_with_defaults(self):
         self.sql("""CREATE DOMAIN label AS text NOT NULL DEFAULT 'none';
@@ -177,13 +189,38 @@ class OnPostgres(SinkWorld):
         self.assertEqual(self.sql("TABLE t"), ["1|7|2|none"])
         self.assert_reasons({1: "identity column 'serial'"})
 
-    @long_test
-    def test_json_that_the_server_cannot_convert_is_a_bad_record(self):
+    def test_json_keeps_its_text(self):
         self.sql("CREATE TABLE t (id int PRIMARY KEY, j json)")
-        self.describe("shop.t", {"id": "integer", "j": "json"})
-        self.put({"id": 1, "j": ["\0"]}, {"id": 2, "j": ["\ud800"]}, {"id": 3, "j": [1]})
-        self.catch_up(self.sink(source="shop", on_bad_record="dead-letter"))
-        self.assert_reasons({1: "22P05", 2: "not JSON"})
+        texts = [' {"a" :1} ', r'"\u00e9\/"', r'["\u0000"]']
+        self.put_records("shop.t", *({"value": f'{{"id":{n},"j":{text}}}', "headers": [{"key": "op", "value": "insert"}]}
+                                     for n, text in enumerate(texts)), (None, '{"id": 3, "j": [1] }'))
+        self.catch_up(self.sink())
+        self.assertEqual(self.sql("SELECT concat('<', j, '>') FROM t ORDER BY id"), [f"<{text}>" for text in (*texts, "[1]")])
+
+    def test_copy_stores_what_single_statements_do(self):
+        texts = ["", "a\tb\nc\rd\\", "\\N", "\\.", "é😀\"", None, 12, 1.50, True, "null"]
+        rows = [{"id": n, "s": text, "j": text, "b": {"k": text}, "n": n / 4, "raw": "\\x00ff", "at": "2026-01-02T03:04:05.25Z"}
+                for n, text in enumerate(texts * 10)]
+        columns = "id int {}, s text, j json, b jsonb, n numeric(6, 2), raw bytea, at timestamptz, own int DEFAULT 7"
+        self.sql(f"""CREATE TABLE appended ({columns.format('')}); CREATE TABLE loaded ({columns.format('PRIMARY KEY')});
+                     CREATE TABLE updated (LIKE loaded INCLUDING ALL); INSERT INTO updated (id) VALUES (0);
+                     CREATE TABLE repeated (LIKE loaded INCLUDING ALL);
+                     ALTER DATABASE {self.database} SET log_statement = 'mod'""")
+        tables = "appended", "loaded", "updated", "repeated"
+        for table in tables:
+            self.put(*rows * (2 if table == "repeated" else 1), topic=table)
+        self.catch_up(self.sink(topics=list(tables), table="{topic}"))
+        stored = [self.sql(f"SELECT md5(t::text) FROM {table} t ORDER BY id") for table in tables]
+        self.assertEqual((len(stored[0]), stored), (100, [stored[2]] * 4))
+        copied = re.findall(r'COPY "public"."(\w+)"', (self.server.root / "server.log").read_text())
+        self.assertEqual([table in copied for table in tables], [True, True, False, True])
+
+    def test_a_bad_record_among_copied_ones_is_found(self):
+        self.sql("CREATE TABLE t (id int CHECK (id <> 70), v int)")
+        self.put(*({"id": n, "v": "many" if n == 40 else n} for n in range(100)))
+        self.catch_up(self.sink(on_bad_record="dead-letter"))
+        self.assert_reasons({40: "22P02", 70: "23514"})
+        self.assertEqual(self.sql("SELECT count(*) FROM t"), ["98"])
 
     # -- keys and missing fields ---
 
@@ -196,8 +233,8 @@ class OnPostgres(SinkWorld):
         ana, al, bo = {"id": 1, "name": "Ana"}, {"id": 1, "name": "Al"}, {"id": 2, "name": "Bo"}
         self.put_keyed((ana, {**ana, "total": 1}), (bo, bo), (ana, {**ana, "total": 2}), (bo, None), (al, {**al, "total": 2}), (ana, None))
         sink = self.sink(on_bad_record="skip")
-        self.is_blocked(sink, '(?s)offset 4: two keys of the topic meet.*Al.*Ana.*add "name" to the primary key')
-        self.assertEqual(self.sql("TABLE t"), ["1|Ana|2"])
+        self.is_blocked(sink, '(?s)offset 0 has .name., which the primary key .*add "name" to the primary key')
+        self.assertEqual(self.sql("TABLE t"), [])
         self.sql("ALTER TABLE t DROP CONSTRAINT t_pkey, ADD PRIMARY KEY (id, name)")
         self.assertNotIn("warning", self.catch_up(sink))
         self.assertEqual(self.sql("TABLE t"), ["1|Al|2"])
@@ -206,37 +243,44 @@ class OnPostgres(SinkWorld):
     def test_tombstone_does_not_delete_the_row_of_another_key(self):
         self.sql("CREATE TABLE t (id int PRIMARY KEY, name text)")
         self.put_keyed(({"id": 1, "name": "Al"},) * 2, ({"id": 1, "name": "Ana"}, None))
-        self.is_blocked(self.sink(), "offset 1: two keys of the topic meet")
-        self.assertEqual(self.sql("TABLE t"), ["1|Al"])
+        self.is_blocked(self.sink(), "offset 1 has 'name', which the primary key")
 
     @long_test
-    def test_keys_that_may_be_harmless_only_cause_a_warning(self):
-        self.sql("CREATE TABLE t (id int PRIMARY KEY, status text, tenant text)")
+    def test_the_keys_of_events_may_have_further_members(self):
+        self.sql("CREATE TABLE t (id int PRIMARY KEY, status text)")
         new, paid = {"id": 1, "status": "new"}, {"id": 1, "status": "paid"}
         self.put_keyed((new, new), (paid, paid))
-        self.assertIn('has another "status" than its row', self.catch_up(self.sink()))
-        self.put_keyed(({"id": 2, "tenant": "a"}, {"id": 2}), ({"id": 2, "tenant": "a"}, None))
-        self.assertIn('has another "tenant" than its row', self.catch_up(self.sink()))
-        self.assertEqual(self.sql("TABLE t"), ["1|paid|"])
+        self.assertNotIn("warning", self.catch_up(self.sink()))
+        self.assertEqual(self.sql("TABLE t"), ["1|paid"])
 
-    @long_test
-    def test_key_that_differs_from_its_row_is_reported(self):
+    def test_key_that_differs_from_its_row_blocks(self):
         self.sql("CREATE TABLE t (id text PRIMARY KEY); CREATE TABLE days (id timestamptz PRIMARY KEY)")
         self.put_keyed(({"id": "2026-01-02T00:00:00Z"}, {"id": "2026-01-02T00:00:00.000Z"}), topic="shop.days")
         self.put_keyed(({"id": 1}, {"id": "1"}), ({"other": "A"}, {"id": "a"}), ("B", {"id": "b"}))
         self.assertNotIn("warning", self.catch_up(self.sink(topics=["shop.t", "shop.days"], table="{table}")))
         self.put_keyed(({"id": "SE"}, {"id": "se"}))
-        self.assertIn('has another "id" in its key than in its value', self.catch_up(self.sink()))
+        self.is_blocked(self.sink(), 'has another "id" in its value than in its key')
+        self.catch_up(self.sink(select="*, NULL AS _key FROM changes(shop.t)"))
+        self.put_keyed(({"id": "2026-01-02T00:00:00Z"}, {"id": "2026-01-03T00:00:00Z"}), topic="shop.days")
+        self.is_blocked(self.sink(topics=["shop.days"], table="days"), 'has another "id" in its value')
 
-    @long_test
-    def test_value_that_outlives_its_field_in_a_compacted_topic_is_reported(self):
-        self.sql("CREATE TABLE t (id int PRIMARY KEY, a text, b text, own int DEFAULT 7)")
+    def test_a_record_replaces_each_column_that_the_sink_has_filled(self):
+        self.sql("CREATE TABLE t (id int PRIMARY KEY, a text, b text, c int DEFAULT 7, own int)")
+        self.put({"id": 1, "a": "x", "b": "x", "c": 1}, {"id": 2, "a": "x", "b": "x", "c": 1})
+        self.catch_up(self.sink())
+        self.sql("UPDATE t SET own = 5")
+        for row, settings in ((1, {}), (2, {"partial_updates": True})):
+            self.put({"id": row, "a": "y"})
+            self.assertNotIn("warning", self.catch_up(self.sink(**settings)))
+        self.assertEqual(self.sql("TABLE t ORDER BY id"), ["1|y||7|5", "2|y|x|1|5"])
+
+    def test_a_table_without_a_key_collects_versions_only_if_that_is_meant(self):
+        self.sql("CREATE TABLE t (id int, v int)")
         self.ok("topic", "create", "shop.t", "-p", "1", "-c", "cleanup.policy=compact")
-        self.put_keyed(*(({"id": row["id"]}, row) for row in ({"id": 1, "a": "x"}, {"id": 1, "a": "y"}, {"id": 1, "a": "y", "b": "y"})))
-        self.assertNotIn("warning", self.catch_up(self.sink()))
-        self.put_keyed(({"id": 1}, {"id": 1, "a": "z"}))
-        self.assertIn('lacks the field "b", so its row', self.catch_up(self.sink()))
-        self.assertEqual(self.sql("TABLE t"), ["1|z|y|7"])
+        self.put_keyed(*(({"id": 1}, {"id": 1, "v": v}) for v in (1, 2)))
+        said = self.check_finds(self.sink(), "would get each version of a row").err.decode()
+        self.catch_up(self.sink(select="* " + re.search(r"FROM changes\S+", said)[0]))
+        self.assertEqual(self.sql("TABLE t"), ["1|1", "1|2"])
 
     # -- bad destinations ---
 
@@ -408,15 +452,38 @@ class OnPostgres(SinkWorld):
         self.catch_up(self.sink(source="shop"))
         self.assertEqual(self.sql("TABLE t ORDER BY id"), ["1||1", "2||6"])
 
-    @long_test
-    def test_column_that_the_source_has_dropped_is_named_until_the_target_drops_it(self):
-        self.sql("CREATE TABLE t (id int PRIMARY KEY, gone int, own int)")
+    def test_column_that_the_source_has_dropped_is_emptied_once(self):
+        self.sql("CREATE TABLE t (id int PRIMARY KEY, gone int, own int); INSERT INTO t VALUES (0, 1, 1)")
         self.describe("shop.t", {"id": "integer"}, former=["gone"])
-        self.put({"id": 1})
-        said = self.catch_up(self.sink(source="shop"))
-        self.assertEqual(said.count("keeps its old values"), 1, said)
-        self.sql(said.split("run: ")[1].splitlines()[0])
+        self.put({"id": 1, "gone": 1})
         self.assertNotIn("warning", self.catch_up(self.sink(source="shop")))
+        self.assertEqual(self.sql("TABLE t ORDER BY id"), ["0||1", "1||"])
+        self.sql("UPDATE t SET gone = 2")
+        self.put({"id": 1})
+        self.catch_up(self.sink(source="shop"))
+        self.assertEqual(self.sql("TABLE t ORDER BY id"), ["0|2|1", "1|2|"])
+
+    def test_a_dropped_column_is_emptied_also_without_the_setting_source(self):
+        self.sql("CREATE TABLE people (id int PRIMARY KEY, card text); ALTER TABLE people REPLICA IDENTITY FULL;"
+                 "INSERT INTO people VALUES (1, '4111'); CREATE TABLE t (LIKE people INCLUDING ALL)")
+        source = {"source.shop": {"type": "postgres", "url": self.server.url(self.database), "tables": ["people"], "topic": "shop.t",
+                                  "slot": self.database}}
+        for change in ("SELECT", "ALTER TABLE people DROP card; INSERT INTO people VALUES (2)"):
+            self.sql(change)
+            self.catch_up(source)
+            self.catch_up(self.sink())
+        self.assertEqual(self.sql("TABLE t ORDER BY id"), ["1|", "2|"])
+
+    @long_test
+    def test_a_partition_of_the_source_table_is_refused_also_after_a_restart(self):
+        self.sql("""CREATE TABLE t (id int PRIMARY KEY) PARTITION BY RANGE (id);
+                    CREATE TABLE low PARTITION OF t FOR VALUES FROM (0) TO (10); INSERT INTO t VALUES (1)""")
+        self.catch_up({"source.shop": {"type": "postgres", "url": self.server.url(self.database), "tables": ["t"], "topic": "shop.t",
+                                       "slot": self.database}})
+        self.check_finds(self.sink(source="shop", table="low"), "is the source's own table")
+        self.server.kill()
+        self.server.start()
+        self.check_finds(self.sink(source="shop"), "is the source's own table")
 
     @long_test
     def test_new_types_apply_to_the_next_record_although_the_old_ones_take_it(self):

@@ -46,15 +46,13 @@ class ResultWorld(CaptureWorld):
             self.ok(*shlex.split(reset[1]))
         return statements
 
-    def mend_after_warning(self, pattern):
-        """The advice is the same in `check` and with `create`, and silences all three."""
-        checked = self.ok("connect", "check", self.config(self.sink())).out.decode()
-        self.assertRegex(checked, "note: .*" + pattern)
+    def mend_after_refusal(self, pattern):
+        """The advice is the same in `check` and with `create`, and satisfies all three."""
+        checked = self.run_command("connect", "check", self.config(self.sink())).out.decode()
         blocked = self.check_finds(self.sink(create=True), pattern).err.decode()
-        said = self.run_command("connect", "run", self.config(self.sink()), "-e").err.decode()
-        self.assertRegex(said, "warning: .*" + pattern)
+        said = self.check_finds(self.sink(), pattern).err.decode()
         statements = self.follow_advice(said)
-        self.assertIn(statements, checked)
+        self.assertIn(statements.split("; ")[-1], checked)
         self.assertIn(statements, blocked)
         self.assertNotIn("warning", self.catch_up(self.sink()))
         self.ok("connect", "check", self.config(self.sink(create=True)))
@@ -94,7 +92,7 @@ class Keys(ResultWorld):
         self.sql("CREATE TABLE r (total numeric)")
         self.describe([TOTAL], [])
         self.put(*(({}, {"total": each}) for each in (None, 10, 30.5)))
-        self.mend_after_warning("topic r has only one row, but .* has no key")
+        self.mend_after_refusal("topic r has only one row, but .* has no key")
         self.assertEqual(self.table(), ["30.5"])
         self.put(({}, None))
         self.catch_up(self.sink())
@@ -104,7 +102,9 @@ class Keys(ResultWorld):
         self.sql("CREATE TABLE r (land text PRIMARY KEY, total numeric)")
         self.describe([LAND, TOTAL], BY_LAND)
         self.put(*(({"land": land}, {"land": land, "total": total}) for land, total in (("PT", 1), (None, 2), (None, 3))))
-        self.mend_after_warning('can have NULL in "land"')
+        self.check_finds(self.sink(create=True), 'can have NULL in "land"')
+        self.follow_advice(self.is_blocked(self.sink(), "offset 1: it has null for the primary key").err.decode())
+        self.assertNotIn("warning", self.catch_up(self.sink()))
         self.assertEqual(self.table(), ["PT|1", "|3"])
         self.put(({"land": None}, None))
         self.catch_up(self.sink())
@@ -126,21 +126,19 @@ class Keys(ResultWorld):
             with self.subTest(table):
                 self.sql(f"DROP TABLE IF EXISTS r; CREATE TABLE r ({table})")
                 said = self.run_command("connect", "run", self.config(self.sink()), "-e").err.decode()
-                self.assertRegex(said, r'warning: .*topic r has the key \("land", "shop"\), but')
+                self.assertRegex(said, r'error: .*topic r has the key \("land", "shop"\), but')
                 self.follow_advice(said)
                 self.assertNotIn("warning", self.catch_up(self.sink()))
                 self.assertEqual(self.table("shop, total"), ["1|3", "2|2"])
                 self.ok("connect", "reset", self.config(self.sink()), "copy", "--yes")
 
     @long_test
-    def test_a_constant_primary_key_still_holds_one_row_for_each_topic(self):
+    def test_topics_with_one_row_each_need_their_own_tables(self):
         self.sql("CREATE TABLE r (land text PRIMARY KEY, total numeric)")
         for topic in ("r", "other"):
             self.describe([LAND, TOTAL], [], topic)
             self.put(*(({}, {"land": topic, "total": total}) for total in (1, 2)), topic=topic)
-        said = self.catch_up(self.sink(topics=["r", "other"]))
-        self.assertEqual(self.table(), ["other|2", "r|2"])
-        self.assertIn("put {topic} into table", said)
+        said = self.is_blocked(self.sink(topics=["r", "other"]), "put {topic} into table").err.decode()
         self.assertNotIn("TRUNCATE", said)
         self.ok("connect", "reset", self.config(self.sink()), "copy", "--yes")
         self.check_finds(self.sink(topics=["r", "other"], table="both", create=True), "would meet in .*both")
@@ -149,14 +147,14 @@ class Keys(ResultWorld):
         self.assertEqual(self.sql("TABLE own_r; TABLE own_other"), ["r|2", "other|2"])
 
     @long_test
-    def test_a_user_who_may_only_insert_goes_on_and_is_told_the_right_to_update(self):
+    def test_a_user_who_may_only_insert_is_told_the_right_to_update(self):
         self.sql("CREATE USER appender PASSWORD 'secret'; CREATE TABLE r (id int UNIQUE NULLS NOT DISTINCT); "
                  "GRANT INSERT ON r TO appender; GRANT CREATE ON SCHEMA public TO appender")
         self.env["SECRET"] = "secret"
         sink = self.sink(url=self.server.url(self.database, "appender"), password={"env": "SECRET"})
         self.describe([ID], BY_ID)
         self.put(({"id": 1}, {"id": 1}), ({"id": 2}, {"id": 2}))
-        self.follow_advice(self.catch_up(sink))
+        self.follow_advice(self.is_blocked(sink, "may not change").err.decode())
         self.put(({"id": 1}, None))
         self.assertNotIn("warning", self.catch_up(sink))
         self.assertEqual(self.table(), ["2"])
@@ -171,32 +169,18 @@ class Keys(ResultWorld):
 
 
 class WithoutCreate(ResultWorld):
-    """A description does not change what a sink of an earlier release writes."""
-
-    def test_a_plain_unique_index_does_not_end_appending(self):
+    def test_any_unique_index_with_the_described_key_serves(self):
         self.sql("CREATE TABLE r (id int UNIQUE, total numeric)")
         self.describe([ID, TOTAL], BY_ID)
         self.put(*(({"id": each}, {"id": each, "total": total}) for each, total in ((1, 1), (2, 1), (1, 2))), ({"id": 2}, None))
-        said = self.catch_up(self.sink(on_bad_record="skip"))
-        self.assertEqual(self.table(), ["1|1", "2|1"])
-        self.follow_advice(said)
         self.assertNotIn("warning", self.catch_up(self.sink()))
         self.assertEqual(self.table(), ["1|2"])
 
-    @long_test
-    def test_the_primary_key_goes_before_an_index_with_the_described_key(self):
-        self.sql("CREATE TABLE r (id int UNIQUE, land text PRIMARY KEY)")
-        self.describe([ID, LAND], BY_ID, policy="delete")
-        self.put(*((None, {"id": each, "land": "PT"}) for each in (1, 2)))
-        self.assertIn('has the primary key ("land")', self.catch_up(self.sink()))
-        self.assertEqual(self.table(), ["2|PT"])
-
-    @long_test
-    def test_a_history_is_appended_and_told_how_to_end_the_warning(self):
+    def test_a_history_is_appended_only_if_that_is_meant(self):
         self.sql("CREATE TABLE r (id int, total numeric)")
         self.describe([ID, TOTAL], BY_ID)
         self.put(*(({"id": 1}, {"id": 1, "total": total}) for total in (1, 2)))
-        select = re.search(r"keep every version, only set select = '(.*?)'", self.catch_up(self.sink()))[1]
+        select = re.search(r"keep every version, only set select = '(.*?)'", self.is_blocked(self.sink(), "has no key").err.decode())[1]
         self.put(({"id": 1}, {"id": 1, "total": 3}), ({"id": 1}, None))
         self.assertNotIn("warning", self.catch_up(self.sink(select=select)))
         self.assertEqual(self.table(), ["1|1", "1|2", "1|3"])
@@ -356,7 +340,7 @@ class Creation(ResultWorld):
             self.check_finds(self.sink(create=True), "no column of PostgreSQL can have the name")
         self.describe([ID, TOTAL], None)
         self.put(*(({"id": 1}, {"id": 1, "total": total}) for total in (1, 2)))
-        self.follow_advice(self.check_finds(self.sink(create=True), "its description names no key").err.decode())
+        self.follow_advice(self.check_finds(self.sink(create=True), "is a table whose key has no description").err.decode())
         self.check_finds(self.sink(create=True), "give the table a primary key")
         self.sql("ALTER TABLE r ADD PRIMARY KEY (id)")
         self.catch_up(self.sink(create=True))

@@ -351,6 +351,14 @@ class ChangedKeys(Bank):
         self.ok("connect", "run", config, "-e")
         self.assertEqual(self.sql("SELECT count(*) FROM sums"), ["20"])
 
+    def test_a_new_sink_passes_over_the_records_of_another_grouping(self):
+        self.until(lambda: b'"id":30' in self.run_command("consume", "sums", "-e").out, "the first results")
+        self.spawn([BINARY, "sql", self.SUMS.format("id", 20)])
+        self.until(lambda: self.run_command("get", "sums", '{"id":1}').status == 0, "the new results")
+        self.worker(self.config(self.sink(topics=["sums"], table="sums", create=True)))
+        self.await_rows(20)
+        self.assertEqual(self.sql("SELECT * FROM sums WHERE id = 1"), ["1|100"])
+
     def test_a_table_of_the_user_is_not_emptied(self):
         self.sql("CREATE TABLE sums (id int, moves int, total numeric, PRIMARY KEY (id, moves))")
         self.worker(self.config(self.sink(topics=["sums"], table="sums")))

@@ -93,7 +93,8 @@ class TableQuery:
 
     def rows(self, where):
         generator = self.generator
-        last = [Expression(name, kind) for name, kind in generator.columns if name.startswith(f"{list(self.tables)[-1]}.")]
+        last = [Expression(name, kind) for name, kind in generator.columns
+                if len(self.tables) == 1 or name.startswith(f"{list(self.tables)[-1]}.")]
         values = [generator.pick(*last), generator.value(2), generator.value(1), *[self.bad_value()] * self.has_bad_rows]
         statement = f"SELECT {generator.items(values)} FROM {self.source} WHERE {where}"
         return Version(statement, statement, values)

@@ -6,6 +6,7 @@
 #include "services/program/values.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace pessoa::connect {
 
@@ -32,22 +33,11 @@ bool is_surrogate(const target_table& table, const unique_key& key, const row_la
          });
 }
 
-// Without `create`, the manual promises upserts by the primary key, and appending without one. So another key counts only
-// where replace_key() advises it.
-bool may_follow(const target_table& table, const unique_key& key, const row_layout& layout,
-                const table_rules& rules) {
-  if (rules.creates || key.is_primary) return true;
-  const auto& first = table.unique_keys.front();
-  return first.is_primary ? is_surrogate(table, first, layout) : key.has_one_null || key.columns.empty();
-}
-
 // Null if the table has no key with exactly the described columns. One that takes NULL is preferred.
-const unique_key* find_described_key(const target_table& table, const row_layout& layout,
-                                     const table_rules& rules) {
+const unique_key* find_described_key(const target_table& table, const row_layout& layout) {
   const unique_key* found = nullptr;
   for (const auto& each : table.unique_keys)
     if (std::ranges::is_permutation(names_in(table, each.columns), layout.key_columns())
-        && may_follow(table, each, layout, rules)
         && (found == nullptr || (each.has_one_null && !found->has_one_null)))
       found = &each;
   return found;
@@ -71,14 +61,8 @@ public:
                  " can have NULL, which is a bad record, since no key of a table takes it "
                  "before PostgreSQL 15; upgrade the server, or avoid NULL with coalesce() in the query"));
     const auto& found = misfits_.report;
-    if (rules_.creates) {
-      plan_.report.problems.insert(plan_.report.problems.end(), found.problems.begin(), found.problems.end());
-      plan_.report.statements.insert(plan_.report.statements.end(), found.statements.begin(),
-                                     found.statements.end());
-    } else if (!found.problems.empty()) {
-      const auto why = as_one_error(found);
-      plan_.warnings.push_back(why.message + "; " + why.hint);
-    }
+    plan_.report.problems.append_range(found.problems);
+    plan_.report.statements.append_range(found.statements);
     return std::move(plan_);
   }
 
@@ -268,7 +252,7 @@ private:
   [[nodiscard]] std::string present_key() const {
     if (table_.has_key()) return "has the primary key " + column_list(names_in(table_, table_.key));
     if (table_.unique_keys.empty()) return "has no key";
-    return rules_.creates ? "has no such key" : "has no primary key";
+    return "has no such key";
   }
 
   [[nodiscard]] std::string advice_for_other_key() const {
@@ -296,29 +280,28 @@ private:
     replace_key();
   }
 
-  void plan_key() {
-    const auto* key = find_described_key(table_, layout_, rules_);
-    if (key == nullptr) return plan_other_key();
-    if (!table_.follows_described_key)
-      return misfits_.require(joined("the user may not update or delete the rows of ", table_.name),
-                              {grant_changes(table_)});
-    for (const auto field : key->columns)
-      if (const auto& name = table_.columns[field].name;
-          takes_null_ && layout_.find(name)->is_nullable && !table_.takes_null(*key, field)) {
-        misfits_.require(joined("the key of topic ", topic_.name, " can have NULL in ",
-                                quote_identifier(name), ", which the key of ", table_.name, " does not take"),
-                         {});
-        return replace_key();
-      }
+  // The user's own table may do without, since a NULL in the key is then a bad record.
+  void plan_nullable_key(const std::string& column) {
+    auto others = misfits_;
+    misfits_.require(joined("the key of topic ", topic_.name, " can have NULL in ", quote_identifier(column),
+                            ", which the key of ", table_.name, " does not take"),
+                     {});
+    replace_key();
+    if (rules_.creates || !others.report.problems.empty()) return;
+    const auto why = as_one_error(std::exchange(misfits_, std::move(others)).report);
+    plan_.warnings.push_back(why.message + "; " + why.hint);
   }
 
-  void refuse_unknown_key() {
-    misfits_.report.problems.push_back(
-        blocked(joined("topic ", topic_.name, " is compacted, but its description names no key, so ",
-                       table_.name, " would get each version of a row"),
-                "give the table a primary key with the columns that identify a row; one of type json needs "
-                "the type jsonb for that"));
+  void plan_key() {
+    const auto* key = find_described_key(table_, layout_);
+    if (key == nullptr) return plan_other_key();
+    for (const auto field : key->columns)
+      if (const auto& name = table_.columns[field].name;
+          takes_null_ && layout_.find(name)->is_nullable && !table_.takes_null(*key, field))
+        return plan_nullable_key(name);
   }
+
+  void refuse_unknown_key() { misfits_.report.problems.push_back(collects_versions(table_, topic_.name)); }
 
   // -- the table ---
 
@@ -364,7 +347,7 @@ private:
   std::string alter_;
   bool takes_null_; // the key that the table should have
   table_plan plan_;
-  table_plan misfits_; // problems with `create`, and else one warning
+  table_plan misfits_; // problems whose statements may begin by emptying the table
 };
 
 } // namespace
@@ -380,10 +363,9 @@ void stray_parts::add(std::string_view object, const row_layout& layout) {
   }
 }
 
-// Without `create`, a sink that has been appending must not block for rights that it has never needed.
-void follow_described_key(target_table& table, const described_topic& topic, const table_rules& rules) {
-  const auto* key = topic.layout.key ? find_described_key(table, topic.layout, rules) : nullptr;
-  if (key != nullptr && (rules.creates || table.may_change || table.has_key())) table.follow(*key);
+void follow_described_key(target_table& table, const described_topic& topic) {
+  if (const auto* key = topic.layout.key ? find_described_key(table, topic.layout) : nullptr)
+    table.follow(*key);
 }
 
 table_plan plan_described_table(const target_table& table, const described_topic& topic,

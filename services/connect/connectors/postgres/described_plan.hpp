@@ -1,5 +1,5 @@
 // The changes that a table needs to follow a described topic. A sink with `create` adds and widens columns by itself, and blocks for the
-// rest. Another sink only warns, and writes as it would without a description. No I/O.
+// rest. Another sink blocks for all. No I/O.
 #pragma once
 
 #include "services/connect/connectors/postgres/enum_types.hpp"
@@ -27,7 +27,7 @@ struct described_topic {
 };
 
 // Makes the table follow its primary key or unique index with exactly the described key's columns, if it has one.
-void follow_described_key(target_table& table, const described_topic& topic, const table_rules& rules);
+void follow_described_key(target_table& table, const described_topic& topic);
 
 // Requires: follow_described_key().
 table_plan plan_described_table(const target_table& table, const described_topic& topic,

@@ -14,6 +14,10 @@ constexpr const char* offset_row = " WHERE connector = $1 AND topic_id = $2 AND 
 constexpr const char* offsets_tables =
     " FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE relname = 'pessoa_offsets'";
 
+std::string column_row_id(const target_table& of, const std::string& column) {
+  return joined("column ", quote_identifier(of.place.name), '.', quote_identifier(column));
+}
+
 } // namespace
 
 offsets_table::offsets_table(pg_connection& server, const std::string& schema, std::string connector)
@@ -102,7 +106,35 @@ result<void> offsets_table::advance(const sink_batch& batch) {
 
 result<void> offsets_table::forget() {
   PESSOA_TRY(const bool is_there, exists());
-  if (is_there) PESSOA_CHECK(server_.query("DELETE FROM " + name_ + " WHERE connector = $1", {connector_}));
+  if (is_there)
+    PESSOA_CHECK(
+        server_.query("DELETE FROM " + name_ + " WHERE connector = $1 AND partition >= 0", {connector_}));
+  return {};
+}
+
+result<column_states> offsets_table::read_columns(const target_table& of) {
+  column_states out;
+  PESSOA_TRY(const bool is_there, exists());
+  if (!is_there) return out;
+  PESSOA_TRY(const auto rows, server_.query("SELECT topic_id, next_offset FROM " + name_
+                                                + " WHERE connector = $1 AND partition = -1",
+                                            {connector_}));
+  std::map<std::string_view, int64_t> states;
+  for (int i = 0; i < rows.size(); ++i)
+    states[rows.view(i, 0)] = rows.number(i, 1);
+  for (const auto& column : of.columns)
+    if (const auto state = states.find(column_row_id(of, column.name)); state != states.end())
+      out[column.name] = state->second < 0 ? column_state::emptied : column_state::filled;
+  return out;
+}
+
+result<void> offsets_table::write_columns(const target_table& of, const column_states& changed) {
+  for (const auto& [column, state] : changed)
+    PESSOA_CHECK(
+        server_.query("INSERT INTO " + name_
+                          + " VALUES ($1, $2, -1, $3) ON CONFLICT (connector, topic_id, partition) DO UPDATE "
+                            "SET next_offset = $3",
+                      {connector_, column_row_id(of, column), std::to_string(static_cast<int>(state))}));
   return {};
 }
 

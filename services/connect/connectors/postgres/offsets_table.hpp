@@ -1,4 +1,5 @@
 // The table pessoa_offsets in the schema of a target table. It has a row for each connector, topic id and partition.
+// Its rows with the partition -1 are those of column_history.
 #pragma once
 
 #include "services/connect/connectors/postgres/table_plan.hpp"
@@ -7,6 +8,9 @@ namespace pessoa::connect {
 
 // How long a session of a sink may hold locks while it waits for its worker, as an SQL literal.
 inline constexpr const char* sink_stall_time_max = "'10s'";
+
+enum class column_state : int8_t { filled = 0, emptied = -1 };
+using column_states = std::map<std::string, column_state>;
 
 class offsets_table {
 public:
@@ -26,8 +30,11 @@ public:
   result<int64_t> open(const sink_partition& partition);
   // Within the batch's transaction. It fences a worker that is late.
   result<void> advance(const sink_batch& batch);
-  // Deletes the connector's rows.
+  // Deletes the connector's offsets.
   result<void> forget();
+
+  result<column_states> read_columns(const target_table& of);
+  result<void> write_columns(const target_table& of, const column_states& changed);
 
   [[nodiscard]] const std::string& name() const { return name_; } // quoted
 

@@ -48,6 +48,7 @@ struct libpq_functions : shared_library {
   PESSOA_PQ_FUNCTION(ntuples);
   PESSOA_PQ_FUNCTION(ping);
   PESSOA_PQ_FUNCTION(putCopyData);
+  PESSOA_PQ_FUNCTION(putCopyEnd);
   PESSOA_PQ_FUNCTION(resultErrorField);
   PESSOA_PQ_FUNCTION(resultErrorMessage);
   PESSOA_PQ_FUNCTION(resultStatus);
@@ -302,11 +303,24 @@ result<pg_rows> pg_connection::query(const std::string& sql, const std::vector<s
                                                             nullptr, values.data(), nullptr, nullptr, 0);
   if (sent == 0) return failure();
   PESSOA_CHECK(flush());
+  return last_result();
+}
+
+result<void> pg_connection::copy(const std::string& sql, std::string_view data) {
+  PESSOA_CHECK(query(sql));
+  PESSOA_CHECK(send(data));
+  if (libpq().putCopyEnd(connection_.get(), nullptr) != 1) return failure();
+  PESSOA_CHECK(flush());
+  PESSOA_CHECK(last_result());
+  return {};
+}
+
+result<pg_rows> pg_connection::last_result() {
   for (result<pg_rows> last = pg_rows{};;) {
     PESSOA_TRY(auto next, next_result());
     if (!next.result_) return last;
     const auto status = libpq().resultStatus(next.result_.get());
-    if (status == PGRES_COPY_BOTH) return next;
+    if (status == PGRES_COPY_BOTH || status == PGRES_COPY_IN) return next;
     if (last)
       last = status == PGRES_FATAL_ERROR || status == PGRES_BAD_RESPONSE
                  ? result<pg_rows>{failure(next.result_.get())}

@@ -58,6 +58,8 @@ public:
 
   // Returns the rows of the last statement. A replication connection takes no parameters.
   result<pg_rows> query(const std::string& sql, const std::vector<std::string>& parameters = {});
+  // The last statement is COPY FROM STDIN.
+  result<void> copy(const std::string& sql, std::string_view data);
   // The SQLSTATE of the last error; empty if the server gave none.
   [[nodiscard]] const std::string& error_state() const { return error_state_; }
   // With a SQLSTATE: the server's function that raised the error, and the column that it names, if any.
@@ -84,6 +86,7 @@ private:
   result<bool> wait(clock::time_point until, bool for_writing);
   result<void> flush();
   result<pg_rows> next_result();
+  result<pg_rows> last_result();
   error failure(const pg_result* of = nullptr);
 
   std::unique_ptr<pg_conn, closer> connection_;

@@ -27,6 +27,7 @@
 #include "services/program/values.hpp"
 
 #include <algorithm>
+#include <array>
 
 namespace pessoa::connect {
 
@@ -85,8 +86,10 @@ public:
       : name_(given.name()), login_(given), topics_(given.texts("topics")),
         source_(given.text("source", "")), rules_{given.flag("create"), given.flag("allow_rounding")},
         stops_(given.text("on_bad_record", "stop") == "stop"),
-        warns_of_rounding_(source_.empty() && !rules_.creates && !given.has("allow_rounding")),
-        decoded_(read_decoded_parts(given)), selected_(read_select_effects(given)),
+        selected_(read_select_effects(given)), row_rules_{read_decoded_parts(given),
+                                                          source_.empty() && !rules_.allows_rounding,
+                                                          given.flag("partial_updates"),
+                                                          selected_.changes_values || selected_.changes_keys},
         has_select_(given.has("select")), keeps_keys_(!selected_.changes_keys && !given.has("key")) {
     if (source_.empty() && !selected_.changes_values && !given.has("value")) descriptions_.emplace(given);
     if (rules_.creates && source_.empty() && !descriptions_)
@@ -96,6 +99,8 @@ public:
                    "table yourself");
     if (given.has("source") && !is_connector_name(source_))
       given.refuse("source", "must be the NAME of a [source.NAME]");
+    if (given.has("source") && row_rules_.updates_partially)
+      given.refuse("partial_updates", "cannot be combined with source, whose records are whole rows");
     if (given.has("source") && given.has("value"))
       given.refuse("value", "cannot be combined with source, which describes the unchanged records");
     if (given.has("source") && selected_.changes_values)
@@ -136,7 +141,7 @@ public:
     for (const auto& schema : schemas) {
       offsets_table offsets{*server_, schema, name_};
       PESSOA_CHECK(offsets.forget());
-      done.push_back("its rows of " + offsets.name() + " are gone; the tables keep their rows");
+      done.push_back("its offsets in " + offsets.name() + " are gone; the tables keep their rows");
     }
     return done;
   }
@@ -181,23 +186,22 @@ public:
   result<void> judge_record(const client::topic_info& topic, const client::received& record) override {
     auto& to = targets_[topic.name];
     if (!to.table.has_key()) return {};
-    PESSOA_CHECK(connect());
-    note_topic(topic, to);
-    return row_writer{*server_, to.table, to, rounding_check::none, decoded_, to.findings}.check_key(record);
+    to.is_table = selected_.is_table(topic);
+    rejections unused;
+    PESSOA_CHECK(row_parser(to.table, to, row_rules_).group({record}, std::array<size_t, 1>{}, unused));
+    return {};
   }
 
 private:
   using clock = pg_connection::clock;
 
-  struct target : record_knowledge {
+  struct target : sink_target {
     std::string stored_description;              // of the source
     std::optional<client::topic_info> described; // the topic, when its description was looked for
     stray_parts strays;                          // of a refused batch
-    target_table table;
-    bool is_ready = false, has_rounded = false;
+    bool is_ready = false;
     // By partition: lower offsets existed when the description was read, and when a refusal had the catalogue read.
     std::map<int32_t, int64_t> described_until, surveyed_until;
-    topic_findings findings;
     std::optional<clock::time_point> undescribed_since;
     std::string owner; // of its last step
     std::optional<key_change> rekeying;
@@ -278,12 +282,13 @@ private:
     to.described = std::move(found.topic);
     to.layout.reset();
     to.table.follows_described_key = false;
-    to.is_strict = rules_.creates;
+    to.is_owned = false;
     if (!found.records) return rules_.creates ? lacks_description(topic) : result<void>{};
     if (!keeps_keys_) found.records->key.reset();
     auto layout = row_layout::make(*found.records);
     if (!layout) return rules_.creates ? layout.error() : result<void>{};
     to.layout = std::move(*layout);
+    to.is_owned = !to.described->owner.empty() && !to.layout->is_open && !found.is_from_registry;
     return {};
   }
 
@@ -307,15 +312,13 @@ private:
     return {};
   }
 
-  // A sink that only warns may write at any time before a person follows its advice.
+  // Empty if the sink has written nothing.
   result<std::string> advice_to_refill(const target& to) {
-    if (rules_.creates) {
-      auto offsets = offsets_of(to);
-      table_plan unused;
-      PESSOA_TRY(const bool has_offsets, offsets.check(to.table, rules_, unused));
-      PESSOA_TRY(const bool has_written, has_offsets ? offsets.has_written(*to.described) : false);
-      if (!has_written) return std::string{};
-    }
+    auto offsets = offsets_of(to);
+    table_plan unused;
+    PESSOA_TRY(const bool has_offsets, offsets.check(to.table, rules_, unused));
+    PESSOA_TRY(const bool has_written, has_offsets ? offsets.has_written(*to.described) : false);
+    if (!has_written) return std::string{};
     return joined("stop the sink first, and then copy again what the topic still has",
                   topics_.size() > 1 ? ", after emptying the sink's other tables too" : "", ": ",
                   reset_command(name_));
@@ -339,7 +342,7 @@ private:
         topic.has_empty_table = rows.size() == 0;
       }
     }
-    follow_described_key(to.table, topic, rules_);
+    follow_described_key(to.table, topic);
     return plan_described_table(to.table, topic, rules_);
   }
 
@@ -349,18 +352,21 @@ private:
     PESSOA_CHECK(describe(topic, to));
     PESSOA_CHECK(locate(topic, to));
     for (const auto& [other, each] : targets_)
-      if ((to.source || (to.is_strict && to.layout->key)) && other != topic
+      if ((to.source || (rules_.creates && to.layout->key)) && other != topic
           && each.table.name == to.table.name)
         return blocked(joined("the keys of topics ", std::min(topic, other), " and ", std::max(topic, other),
                               " would meet in ", to.table.name),
                        to.source ? "put {topic} into table, or leave table out" : "put {topic} into table");
     PESSOA_TRY(auto plan, to.layout ? plan_for_layout(topic, to) : plan_table(to.table, to.source, rules_));
+    if (!partitions.empty()) to.is_table = selected_.is_table(partitions.front().topic);
+    if (to.is_table && !to.layout && !to.source && to.table.is_table && !to.table.has_key())
+      plan.report.problems.push_back(collects_versions(to.table, topic));
     auto offsets = offsets_of(to);
     PESSOA_TRY(const bool has_offsets, offsets.check(to.table, rules_, plan));
     for (const auto& partition : partitions)
       if (const auto fits = has_offsets ? offsets.check_restore(partition) : result<void>{}; !fits)
         plan.report.problems.push_back(fits.error());
-    if ((to.source || to.is_strict) && !to.table.exists() && !partitions.empty())
+    if ((to.source || rules_.creates) && !to.table.exists() && !partitions.empty())
       PESSOA_CHECK(check_never_written(to, partitions.front().topic, has_offsets));
     return plan;
   }
@@ -471,7 +477,7 @@ private:
       if (is_opening) PESSOA_CHECK(take_over(partition, to));
       to.is_ready = plan->changes.empty();
       if (to.is_ready) {
-        warn_of_former_columns(to);
+        PESSOA_CHECK(to.columns.load(offsets_of(to), to.table));
         events_.warnings.insert(events_.warnings.end(), plan->warnings.begin(), plan->warnings.end());
         return {};
       }
@@ -489,15 +495,6 @@ private:
       report_changes(partition, to, done);
     }
     return unavailable(to.table.name + " keeps changing");
-  }
-
-  void warn_of_former_columns(const target& to) {
-    for (const auto& column : to.table.columns)
-      if (to.source && to.source->former_columns.contains(column.name))
-        events_.warnings.push_back(joined("the source's table no longer has the column ",
-                                          quote_identifier(column.name), ", and ", to.table.name,
-                                          " keeps its old values; if nobody needs them, run: ALTER TABLE ",
-                                          to.table.name, " DROP COLUMN ", quote_identifier(column.name)));
   }
 
   void report_changes(const sink_partition& partition, const target& to,
@@ -526,12 +523,6 @@ private:
 
   // -- writing ---
 
-  // With `source`, the plan has compared the types.
-  [[nodiscard]] rounding_check rounding_check_for(const target& to) const {
-    if (warns_of_rounding_) return to.has_rounded ? rounding_check::none : rounding_check::rows;
-    return to.source || rules_.allows_rounding ? rounding_check::none : rounding_check::rows_and_deletions;
-  }
-
   // A writer stores a description no later than the first record that needs it.
   result<void> follow_description(target& to, const sink_batch& batch) {
     auto& until = to.described_until[batch.of.index];
@@ -545,11 +536,6 @@ private:
       return unavailable("the key of " + to.table.name + " has changed");
     if (!batch.records.empty()) until = std::max(until, batch.next);
     return {};
-  }
-
-  void note_topic(const client::topic_info& topic, target& to) const {
-    to.findings.is_compacted = client::is_compacted(topic) || selected_.is_table(topic);
-    to.findings.is_reshaped_by_select = selected_.changes_values || selected_.changes_keys;
   }
 
   // Only a table that the sink has created is known to have no rows of others.
@@ -594,7 +580,6 @@ private:
   result<rejections> store(const sink_batch& batch, step_transaction* step) {
     auto& to = targets_[batch.of.topic.name];
     PESSOA_CHECK(follow_description(to, batch));
-    note_topic(batch.of.topic, to);
     auto outcome = transact(to, batch, step, {});
     // A new right, policy or trigger does not change the table's version.
     if (const bool has_failed =
@@ -604,42 +589,17 @@ private:
       to.surveyed_until[batch.of.index] = batch.next;
       if (!outcome && step != nullptr) step->abandon();
       if (!outcome && step == nullptr) PESSOA_CHECK(server_->query("ROLLBACK"));
-      if (to.is_strict && to.layout) to.strays = find_strays(batch, *to.layout);
+      if (rules_.creates && to.layout) to.strays = find_strays(batch, *to.layout);
+      if (to.is_owned) to.strays.fields.clear();
       const auto prepared = prepare(batch.of, to);
       to.strays = {};
       PESSOA_CHECK(prepared);
       if (outcome || step == nullptr) outcome = transact(to, batch, step, {});
     }
-    if (outcome && outcome->is == refusal::cause::rounding && warns_of_rounding_) {
-      events_.warnings.push_back(
-          to.table.name + " rounds values: " + outcome->records.front().reason
-          + "; set allow_rounding to true to accept that, or to false to make such records bad");
-      to.has_rounded = true;
-      outcome = transact(to, batch, step, {});
-    }
     if (outcome && !outcome->records.empty() && to.source)
       outcome = transact_without_outdated(to, batch, step, *outcome);
     PESSOA_CHECK(outcome);
-    warn_of_findings(batch.of.topic.name, to);
     return outcome->records.empty() ? rejections{} : answer(to, batch, *outcome);
-  }
-
-  void warn_of_findings(const std::string& topic, const target& to) {
-    if (const auto& column = to.findings.reshaped_key; !column.empty())
-      events_.warnings.push_back(
-          joined("a record of topic ", topic, " has another ", quote_identifier(column),
-                 " in its key than in its value, so its tombstone can miss its row in ", to.table.name,
-                 " or delete another; give both the same value, as by grouping by the selected expression"));
-    if (const auto& columns = to.findings.further_key; !columns.empty())
-      events_.warnings.push_back(
-          joined("a key of topic ", topic, " has another ", columns, " than its row in ", to.table.name,
-                 "; if two keys share that row, the tombstone of one deletes it for both, so add ", columns,
-                 " to the primary key"));
-    if (const auto& column = to.findings.kept_column; !column.empty())
-      events_.warnings.push_back(
-          joined("a record of the compacted topic ", topic, " lacks the field ", quote_identifier(column),
-                 ", so its row in ", to.table.name,
-                 " keeps the earlier value; unless another program fills that column, send null for it"));
   }
 
   // Returns the connection that has the batch.
@@ -658,8 +618,7 @@ private:
     return &step->server();
   }
 
-  result<row_writer> begin(target& to, const sink_batch& batch, step_transaction* step,
-                           rounding_check checks) {
+  result<row_writer> begin(target& to, const sink_batch& batch, step_transaction* step) {
     for (int round = 0;; ++round) {
       PESSOA_TRY(auto* const server, begin_batch(to, batch, step));
       const auto ending = step != nullptr ? step->ending() : batch_ending{};
@@ -669,7 +628,7 @@ private:
         if (step != nullptr && to.rekeying && !to.rekeying->has_emptied_table && rules_.creates
             && !shares_table(batch.of.topic.name))
           PESSOA_CHECK(server->query("DELETE FROM " + to.table.name));
-        return row_writer{*server, to.table, to, checks, decoded_, to.findings, ending};
+        return row_writer{*server, name_, to, row_rules_, ending};
       }
       if (round == rounds_max) return unavailable(to.table.name + " keeps changing");
       PESSOA_CHECK(server->query(ending.undo));
@@ -679,7 +638,7 @@ private:
 
   result<refusal> transact(target& to, const sink_batch& batch, step_transaction* step,
                            const std::set<size_t>& left_out) {
-    PESSOA_TRY(auto writer, begin(to, batch, step, rounding_check_for(to)));
+    PESSOA_TRY(auto writer, begin(to, batch, step));
     return writer.store(batch.records, left_out);
   }
 
@@ -687,7 +646,7 @@ private:
                                             const refusal& before) {
     const auto superseded = superseded_records(batch, *to.source);
     if (superseded.empty() && !has_tombstones(batch)) return before;
-    PESSOA_TRY(auto writer, begin(to, batch, step, rounding_check::none));
+    PESSOA_TRY(auto writer, begin(to, batch, step));
     PESSOA_TRY(const auto left_out, writer.find_dispensable(batch.records, superseded));
     if (left_out.empty()) return before;
     PESSOA_TRY(auto outcome, transact(to, batch, step, left_out));
@@ -709,12 +668,9 @@ private:
       return "drop that constraint or index, unless another topic or partition is about to satisfy it: a "
              "copy does not get its rows in "
              "the order of the source's changes";
-    if (why.is == refusal::cause::other_key)
-      return joined("add ", why.column, " to the primary key of ", to.table.name,
-                    ", or leave that out of the records' keys, as with max() instead of GROUP BY in a query");
     if (why.is != refusal::cause::missing_value) return {};
     for (const auto& column : to.table.columns)
-      if (column.is_required && !to.findings.seen_fields.contains(column.name)
+      if (column.is_required && !to.columns.was_given(column.name)
           && (why.column.empty() ? column.type != column.base_type : why.column == column.name))
         return "no record has had the field " + quote_identifier(column.name)
                + (to.source ? ": let that column be NULL"
@@ -743,9 +699,9 @@ private:
   std::vector<std::string> topics_;
   std::string source_;
   table_rules rules_;
-  bool stops_, warns_of_rounding_;
-  record_parts decoded_;
+  bool stops_;
   select_effects selected_;
+  row_rules row_rules_; // with `source`, the plan compares the types in place of the values
   bool has_select_, keeps_keys_;
   std::optional<input_descriptions>
       descriptions_;                   // none: `source` describes the records, or the sink reshapes them

@@ -112,21 +112,4 @@ std::optional<std::string> row_layout::key_as_columns(std::string_view record_ke
   return out + '}';
 }
 
-std::string row_layout::complete(std::string_view object, const std::optional<std::string_view>& record_key,
-                                 bool fills_defaults) const {
-  std::set<std::string> names;
-  std::string out = "{";
-  for (const auto& member : formats::json_members(object)) {
-    names.insert(member.name);
-    append_layout_member(out, member.name, member.text);
-  }
-  if (const auto from_key = record_key ? key_as_columns(*record_key) : std::nullopt)
-    for (const auto& member : formats::json_members(*from_key))
-      if (names.insert(member.name).second) append_layout_member(out, member.name, member.text);
-  for (const auto& each : columns)
-    if (fills_defaults && each.default_json && !names.contains(each.name))
-      append_layout_member(out, each.name, *each.default_json);
-  return out + '}';
-}
-
 } // namespace pessoa::connect

@@ -30,10 +30,6 @@ struct row_layout {
 
   // A record's key as a JSON object of its columns. None if it is not the described key.
   [[nodiscard]] std::optional<std::string> key_as_columns(std::string_view record_key) const;
-  // Adds the key's columns that a JSON object lacks. With `fills_defaults`, also the lacking columns that have a default.
-  [[nodiscard]] std::string complete(std::string_view object,
-                                     const std::optional<std::string_view>& record_key,
-                                     bool fills_defaults) const;
 
   std::vector<column> columns;
   std::optional<std::vector<types::key_member>> key; // each member has a column

@@ -51,6 +51,11 @@ void plan_access(const target_table& table, table_plan& plan) {
   if (table.rule_replaces_inserts)
     problems.push_back(blocked(table.name + " has a rule that replaces inserts or prevents upserts",
                                "drop the rule, or use a trigger"));
+  if (table.has_child_tables && !table.has_key())
+    problems.push_back(blocked(table.name
+                                   + " has child tables and no primary key, so the sink could not tell a row "
+                                     "that a trigger has moved from one that it has discarded",
+                               "give it a primary key, or use declarative partitions"));
   if (table.key_is_deferrable)
     problems.push_back(blocked("the primary key of " + table.name + " is deferrable, which prevents upserts",
                                "give it a plain primary key"));
@@ -176,6 +181,15 @@ error view_prevents_type(const target_table& table, const target_table::column& 
                  "drop that view or rule, and create it again when the type has changed");
 }
 
+error collects_versions(const target_table& table, const std::string& topic) {
+  return blocked(joined("topic ", topic, " is a table whose key has no description, so ", table.name,
+                        " would get each version of a row"),
+                 joined("give the table a primary key with the columns that identify a row; one of type json "
+                        "needs the type jsonb for that; "
+                        "or, to keep every version, end select with FROM changes(\"",
+                        topic, "\")"));
+}
+
 error as_one_error(const check_report& report) {
   std::vector<std::string> messages, remedies;
   for (const auto& problem : report.problems) {
@@ -227,7 +241,7 @@ table_plan plan_table(const target_table& table, const std::optional<table_descr
     plan.report.problems.push_back(
         blocked("there is no table " + table.name + ": that is a view or another kind of relation",
                 "name an ordinary or a partitioned table"));
-  } else if (source && source->origin == table.origin) {
+  } else if (source && table.shares_rows_with(source->origin)) {
     plan.report.problems.push_back(
         blocked(table.name + " is the source's own table, whose rows the sink would overwrite",
                 "set url to another database, or table to another table"));

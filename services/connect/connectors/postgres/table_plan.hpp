@@ -35,6 +35,8 @@ table_plan plan_table(const target_table& table, const std::optional<table_descr
 table_plan plan_new_table(const target_table& table, const std::vector<table_change>& creation,
                           const table_rules& rules);
 
+// For a table without a key, whose topic is a table.
+error collects_versions(const target_table& table, const std::string& topic);
 // All problems of a report in one error, whose remedy ends with the statements.
 error as_one_error(const check_report& report);
 

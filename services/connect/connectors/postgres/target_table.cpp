@@ -30,7 +30,11 @@ std::string target_query() {
     c.relkind = 'r' AND EXISTS (SELECT FROM pg_inherits WHERE inhparent = c.oid),
     EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indisunique AND NOT indisprimary)
       OR EXISTS (SELECT FROM pg_constraint WHERE c.oid IN (conrelid, confrelid) AND contype IN ('f', 'x')),
-    current_setting('server_version_num')
+    c.relhasrules OR row_security_active(c.oid),
+    EXISTS (SELECT FROM pg_replication_slots WHERE database = current_database()),
+    current_setting('server_version_num'),
+    array_to_string(ARRAY(SELECT c.oid UNION SELECT relid::oid FROM pg_partition_ancestors(c.oid)
+                          UNION SELECT relid::oid FROM pg_partition_tree(c.oid)), ' ')
   FROM (SELECT coalesce(nullif($1::text, ''),
                         (SELECT nspname::text FROM pg_class JOIN pg_namespace ON pg_namespace.oid = relnamespace
                          WHERE pg_class.oid = to_regclass(quote_ident($2::text))),
@@ -47,10 +51,16 @@ constexpr const char* target_columns_query = R"(
             UNION ALL SELECT CASE typtype WHEN 'd' THEN typbasetype ELSE typelem END, CASE typtype WHEN 'd' THEN typtypmod ELSE modifier END,
                              CASE typtype WHEN 'd' THEN brackets ELSE brackets || '[]' END
                       FROM elements JOIN pg_type t ON t.oid = id WHERE typtype = 'd' OR typcategory = 'A')
-          SELECT typname::text || brackets FROM elements JOIN pg_type t ON t.oid = id
+          SELECT coalesce(
+                   (SELECT bound.typname || '()' FROM pg_range r JOIN pg_type bound ON bound.oid = rngsubtype
+                    WHERE id IN (rngtypid, (to_jsonb(r)->>'rngmultitypid')::oid) AND rngsubtype = ANY (rounding.types)),
+                   CASE typtype WHEN 'c' THEN 'record' ELSE typname::text END) || brackets
+          FROM elements JOIN pg_type t ON t.oid = id
           WHERE brackets IN ('', '[]')
-            AND (id = ANY ('{float4,float8,money,name,date,time,timetz,timestamp,timestamptz,interval}'::regtype[])
-                 OR (modifier >= 0 AND id = ANY ('{numeric,varchar}'::regtype[])))),
+            AND (id = ANY (rounding.types) OR (modifier >= 0 AND id = ANY ('{numeric,varchar}'::regtype[]))
+                 OR EXISTS (SELECT FROM pg_range r WHERE id IN (rngtypid, (to_jsonb(r)->>'rngmultitypid')::oid)
+                                                     AND rngsubtype = ANY (rounding.types))
+                 OR (typtype = 'c' AND parts.ids && (rounding.types || '{numeric,varchar}'::regtype[]::oid[])))),
          base.is_enum, attgenerated <> '', attidentity = 'a',
          (attnotnull OR base.is_not_null) AND NOT atthasdef AND attidentity = '' AND own.typdefault IS NULL,
          EXISTS (SELECT FROM pg_index WHERE indrelid = attrelid AND indisprimary AND attnum = ANY ((indkey::int2[])[0:indnkeyatts - 1])),
@@ -58,12 +68,7 @@ constexpr const char* target_columns_query = R"(
            OR EXISTS (SELECT FROM pg_collation WHERE oid = attcollation AND NOT collisdeterministic),
          (SELECT string_agg(DISTINCT ev_class::regclass::text, ', ') FROM pg_depend JOIN pg_rewrite r ON r.oid = objid
           WHERE classid = 'pg_rewrite'::regclass AND refclassid = 'pg_class'::regclass AND refobjid = attrelid AND refobjsubid = attnum),
-         (WITH RECURSIVE types(id) AS (
-            SELECT base.id
-            UNION SELECT unnest(ARRAY[t.typbasetype, t.typelem] || ARRAY(SELECT a.atttypid FROM pg_attribute a WHERE a.attrelid = t.typrelid)
-                                || ARRAY(SELECT rngsubtype FROM pg_range WHERE rngtypid = t.oid))
-                  FROM types JOIN pg_type t ON t.oid = types.id)
-          SELECT (-1234567.891)::money::text FROM types WHERE types.id = 'money'::regtype),
+         CASE WHEN 'money'::regtype = ANY (parts.ids) THEN (-1234567.891)::money::text END,
          atthasdef OR attidentity <> '' OR own.typdefault IS NOT NULL, attnotnull OR base.is_not_null,
          col_description(attrelid, attnum) = $2
   FROM pg_attribute JOIN pg_type own ON own.oid = atttypid, LATERAL (
@@ -71,7 +76,14 @@ constexpr const char* target_columns_query = R"(
       SELECT atttypid, atttypmod, false
       UNION ALL SELECT typbasetype, typtypmod, is_not_null OR typnotnull FROM chain JOIN pg_type ON oid = id WHERE typtype = 'd')
     SELECT chain.*, typtype = 'e' OR EXISTS (SELECT FROM pg_enum WHERE enumtypid = t.typelem) AS is_enum
-    FROM chain JOIN pg_type t ON t.oid = id WHERE typtype <> 'd') AS base
+    FROM chain JOIN pg_type t ON t.oid = id WHERE typtype <> 'd') AS base, LATERAL (
+    WITH RECURSIVE types(id) AS (
+      SELECT base.id
+      UNION SELECT unnest(ARRAY[t.typbasetype, t.typelem] || ARRAY(SELECT a.atttypid FROM pg_attribute a WHERE a.attrelid = t.typrelid)
+                          || ARRAY(SELECT rngsubtype FROM pg_range WHERE rngtypid = t.oid))
+            FROM types JOIN pg_type t ON t.oid = types.id)
+    SELECT array_agg(id) AS ids FROM types) AS parts,
+    (SELECT '{float4,float8,money,name,date,time,timetz,timestamp,timestamptz,interval}'::regtype[]::oid[] AS types) AS rounding
   WHERE attrelid = $1 AND attnum > 0 AND NOT attisdropped ORDER BY attnum)";
 
 // A row for each column of each key; the primary key comes first. Before PostgreSQL 15 there is no indnullsnotdistinct.
@@ -113,9 +125,11 @@ result<target_table> target_table::find(pg_connection& server, const table_name&
   for (auto* flag :
        {&out.schema_exists, &out.may_use_schema, &out.may_create, &out.is_table, &out.may_alter,
         &out.may_insert, &out.may_change, &out.rule_replaces_inserts, &out.policies_refuse_inserts,
-        &out.key_is_deferrable, &out.has_triggers, &out.has_child_tables, &out.constrains_across_rows})
+        &out.key_is_deferrable, &out.has_triggers, &out.has_child_tables, &out.constrains_across_rows,
+        &out.has_rules_or_policies, &out.is_database_captured})
     *flag = found.flag(0, next++);
   out.server_version = static_cast<int>(found.number(0, next++));
+  out.family = joined(' ', found.view(0, next++), ' ');
   PESSOA_ASSERT(next == found.columns(), next);
   if (!out.exists()) return out;
   PESSOA_TRY(const auto columns, server.query(target_columns_query, {found.text(0, 0), own_column_comment}));
@@ -145,6 +159,17 @@ result<bool> target_table::lock(pg_connection& server) const {
                                                  " FROM pg_class c WHERE c.oid = to_regclass($1)"),
                                           {name}));
   return now.size() == 1 && now.view(0, 0) == version;
+}
+
+// An origin is the server's start, the database and the id. After a restart, only a slot tells the server from its clones.
+bool target_table::shares_rows_with(std::string_view other_origin) const {
+  if (!other_origin.contains(' ')) return false;
+  const auto place_of = [this](std::string_view of) {
+    const auto start = is_database_captured ? of.find(' ') : 0;
+    return of.substr(start, of.rfind(' ') - start);
+  };
+  return place_of(origin) == place_of(other_origin)
+         && family.contains(joined(other_origin.substr(other_origin.rfind(' ')), ' '));
 }
 
 const target_table::column* target_table::column_named(const std::string& wanted) const {

@@ -9,8 +9,9 @@ namespace pessoa::connect {
 struct target_table {
   struct column {
     std::string name, type;
-    std::string base_type;     // of a domain; else the same
-    std::string rounding_type; // if the type can round its input: its name in pg_type, and [] for an array
+    std::string base_type; // of a domain; else the same
+    // If the type can round its input: its name in pg_type, that of a range's bounds and (), or `record`; and [] for an array.
+    std::string rounding_type;
     bool is_enum = false, is_generated = false, is_always_identity = false;
     bool is_required = false;      // NOT NULL, without a default
     bool has_spellings = false;    // equal values can have different texts, as 1 and 1.0
@@ -18,6 +19,8 @@ struct target_table {
     std::string money_format = {}; // as in table_facts
     bool has_default = false, is_not_null = false;
     bool is_own = false; // a sink has created it for a description: see own_column_comment
+
+    [[nodiscard]] bool is_json() const { return base_type == "json" || base_type == "jsonb"; }
   };
   // The primary key, or a unique index that an upsert can name. One without columns is an index on the constant true.
   struct unique_key {
@@ -40,12 +43,15 @@ struct target_table {
   [[nodiscard]] bool takes_null(const unique_key& in, size_t field) const {
     return in.has_one_null && !columns[field].is_not_null;
   }
+  // Whether the table with this origin has the same rows: it is this one, a partition of it, or its parent.
+  [[nodiscard]] bool shares_rows_with(std::string_view other_origin) const;
   [[nodiscard]] const column* column_named(const std::string& wanted) const;
 
   table_name place;
   std::string schema, name, user; // quoted; the name is qualified
   std::string version; // differs after a change of its columns, constraints, unique indexes or rules
   std::string origin;  // see table_origin_sql
+  std::string family;  // its id, and those of its partitions and their parents, each between spaces
   std::vector<column> columns;
   std::map<std::string, size_t> index_of;
   std::vector<size_t> key; // the primary key, until follow()
@@ -60,6 +66,8 @@ struct target_table {
   bool rule_replaces_inserts = false, policies_refuse_inserts = false, key_is_deferrable = false;
   bool has_triggers = false, has_child_tables = false; // children by inheritance, not partitions
   bool constrains_across_rows = false; // by another unique index, an exclusion or a foreign key
+  bool has_rules_or_policies = false;
+  bool is_database_captured = false; // it has a logical slot, which no dump or clone takes along
 };
 
 // Marks the columns that only records fill, so that a record without the field clears them.
