@@ -1,13 +1,13 @@
 #include "schema/files/text_decoding.hpp"
 
-#include "schema/base/bytes.hpp"
-#include "schema/base/endian.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
 
-#include <kj/encoding.h>
-
 #include <algorithm>
+#include <array>
+#include <cerrno>
+#include <cstdint>
+#include <iconv.h>
 #include <utility>
 
 namespace pessoa {
@@ -20,40 +20,52 @@ std::string_view marked_encoding(std::string_view front) {
   return {};
 }
 
-result<text_encoding> take_encoding(std::string& front) {
-  const auto is_zero = [&](size_t i) { return i < front.size() && front[i] == 0; };
-  const auto mark = marked_encoding(front);
-  if (mark == "UTF-32" || (is_zero(1) && (is_zero(0) || is_zero(2))))
-    return {ec::invalid_argument, "the input is UTF-32: 'iconv -f UTF-32 -t UTF-8' converts it"};
-  auto encoding = text_encoding::utf8;
-  if (front.starts_with("\xff\xfe") || is_zero(1)) encoding = text_encoding::utf16_little;
-  if (front.starts_with("\xfe\xff") || is_zero(0)) encoding = text_encoding::utf16_big;
-  front.erase(0, mark == "UTF-8" ? 3 : mark == "UTF-16" ? 2 : 0);
-  return encoding;
+result<text_decoder> text_decoder::open(const std::string& encoding) {
+  const error unknown{
+      ec::invalid_argument,
+      "the encoding is unknown: give one such as windows-1252, or another that 'iconv -l' lists"};
+  // For iconv an empty name is the locale's encoding, and a suffix such as //IGNORE drops characters.
+  if (encoding.empty() || encoding.find_first_of(std::string_view{"/\0", 2}) != std::string::npos)
+    return unknown;
+  auto* opened = ::iconv_open("UTF-8", encoding.c_str());
+  if (reinterpret_cast<intptr_t>(opened) == -1) return unknown;
+  return text_decoder{conversion{opened, ::iconv_close}, encoding};
 }
 
-result<void> take_utf16(std::string& raw, text_encoding encoding, std::string& out) {
-  const auto load = encoding == text_encoding::utf16_little ? load_le<uint16_t> : load_be<uint16_t>;
-  std::u16string units(raw.size() / 2, u'\0');
-  for (size_t i = 0; i < units.size(); ++i)
-    units[i] = load(as_bytes(raw).data() + 2 * i);
-  if (!units.empty() && (units.back() & 0xfc00) == 0xd800) units.pop_back(); // its pair is still to come
-  raw.erase(0, 2 * units.size());
-  const auto text = kj::decodeUtf16(kj::arrayPtr(std::as_const(units).data(), units.size()));
-  // KJ writes a surrogate without its pair as if it were a character.
-  const auto is_surrogate = [](uint8_t first, uint8_t second) { return first == 0xed && second >= 0xa0; };
-  out.append(text.begin(), std::adjacent_find(text.begin(), text.end(), is_surrogate));
-  if (!text.hadErrors) return {};
-  return {ec::invalid_argument, "the input is UTF-16 and damaged: a surrogate is not part of a pair"};
+result<void> text_decoder::take(std::string& raw, std::string& out, bool is_last) {
+  char* from = raw.data();
+  size_t left = raw.size();
+  const auto convert = [&](char** input) {
+    std::array<char, 16 << 10> piece{};
+    char* to = piece.data();
+    size_t room = piece.size();
+    const int failure = ::iconv(conversion_.get(), input, &left, &to, &room) == SIZE_MAX ? errno : 0;
+    out.append(piece.data(), to);
+    return failure;
+  };
+  int failure = E2BIG;
+  while (failure == E2BIG)
+    failure = convert(&from);
+  raw.erase(0, raw.size() - left);
+  if (failure == EILSEQ)
+    return {ec::invalid_argument, joined("the input is not ", encoding_, ", or is damaged")};
+  if (is_last && left > 0)
+    return {ec::invalid_argument, joined("the input ends within a character of ", encoding_)};
+  if (is_last) convert(nullptr); // some encodings hold back a letter until they know its accents
+  return {};
 }
 
 result<std::string> decode_text(std::string raw, const std::string& name) {
-  const auto encoding = take_encoding(raw);
-  if (!encoding) return {ec::invalid_argument, name + ": " + encoding.error().message};
-  if (*encoding == text_encoding::utf8) return raw;
+  const auto mark = marked_encoding(raw);
+  if (mark == "UTF-8") return raw.substr(3);
+  if (mark.empty() && raw.find('\0') > 1) return raw;
+  if (mark.empty())
+    return {ec::invalid_argument,
+            name + " is no text, or is UTF-16 without a byte-order mark: save it as UTF-8"};
+  PESSOA_TRY(auto decoder, text_decoder::open(std::string{mark}));
   std::string text;
-  if (take_utf16(raw, *encoding, text) && raw.empty()) return text;
-  return {ec::invalid_argument, name + " is no text, or is UTF-16 and damaged: save it as UTF-8"};
+  if (decoder.take(raw, text, true)) return text;
+  return {ec::invalid_argument, joined(name, " is no text, or is ", mark, " and damaged: save it as UTF-8")};
 }
 
 std::string with_line_feeds(std::string_view text) {

@@ -3,13 +3,11 @@
 
 #include "schema/base/result.hpp"
 
-#include <cstdint>
+#include <memory>
 #include <string>
 #include <string_view>
 
 namespace pessoa {
-
-enum class text_encoding : uint8_t { utf8, utf16_little, utf16_big };
 
 // For a text that is not UTF-8.
 inline constexpr const char* iconv_remedy =
@@ -18,14 +16,25 @@ inline constexpr const char* iconv_remedy =
 // Of a byte-order mark at the front: "UTF-8", "UTF-16", "UTF-32"; empty: there is none. Four bytes decide.
 std::string_view marked_encoding(std::string_view front);
 
-// Removes the mark from the first bytes of an input. Without one, UTF-16 is known by the zero beside the first character, which
-// is ASCII in settings, JSON and most tables. Error: invalid_argument, for UTF-32.
-result<text_encoding> take_encoding(std::string& front);
+// Converts a text to UTF-8 piece by piece, by iconv(3).
+class text_decoder {
+public:
+  // Error: invalid_argument, for an unknown encoding.
+  static result<text_decoder> open(const std::string& encoding);
+  // Moves the whole characters of `raw` to `out`. `is_last`: no bytes follow. Error: invalid_argument; `out` then has the
+  // text before the damage.
+  result<void> take(std::string& raw, std::string& out, bool is_last);
 
-// Moves the whole characters of `raw` to `out`. Error: invalid_argument; `out` then has the text before the damage.
-result<void> take_utf16(std::string& raw, text_encoding encoding, std::string& out);
+private:
+  using conversion = std::unique_ptr<void, int (*)(void*)>;
+  text_decoder(conversion opened, std::string encoding)
+      : conversion_(std::move(opened)), encoding_(std::move(encoding)) {}
 
-// A whole file by those two. Bytes that are not UTF-16 stay as they are, without their mark. Errors begin with `name`.
+  conversion conversion_;
+  std::string encoding_;
+};
+
+// A whole file, in the encoding of its mark. Without a mark the bytes stay as they are. Errors begin with `name`.
 result<std::string> decode_text(std::string raw, const std::string& name);
 
 // CRLF and CR become LF.

@@ -8,10 +8,12 @@ pessoa_library(pessoa_formats
     csv_numbers.cpp
     csv_output.cpp
     csv_parser.cpp
+    csv_summaries.cpp
     csv_table.cpp
     document_sniffer.cpp
     embedded_json.cpp
     input_format.cpp
+    input_option_table.cpp
     input_source.cpp
     json_frames.cpp
     json_input.cpp

@@ -1,6 +1,6 @@
 #include "services/formats/column_advice.hpp"
 
-#include "schema/base/shell_word.hpp"
+#include "services/formats/input_option_table.hpp"
 #include "services/program/values.hpp"
 
 #include <fmt/format.h>
@@ -50,30 +50,37 @@ public:
 
   [[nodiscard]] const std::string& marks() const { return marks_; }
 
+  [[nodiscard]] const surveyed_column* find_two_readings() const {
+    const auto found =
+        std::ranges::find_if(columns_, [](const surveyed_column& each) { return each.form.depends_on_mark; });
+    return marks_.size() > 1 && found != columns_.end() ? &*found : nullptr;
+  }
+
   [[nodiscard]] std::optional<std::string> warning(const columns_by_text& with_null_words) const {
     if (columns_.empty()) return std::nullopt;
     std::vector<std::string> names;
-    std::vector<std::string_view> orders;
-    for (const auto& column : columns_) {
+    for (const auto& column : columns_)
       names.push_back(name_with_example(column));
+    const auto amounts = static_cast<size_t>(std::ranges::count_if(columns_, has_amounts));
+    const bool is_one = names.size() == 1;
+    return fmt::format("{} {} {} to have {}, which are stored unconverted. To convert them, load the table "
+                       "into an empty topic, and add{}",
+                       is_one ? "column" : "columns", program::join(names, ", "), is_one ? "seems" : "seem",
+                       amounts == 0              ? "dates"
+                       : amounts == names.size() ? "amounts"
+                                                 : "dates and amounts",
+                       flag_lines(with_null_words));
+  }
+
+  [[nodiscard]] std::string flag_lines(const columns_by_text& with_null_words) const {
+    std::vector<std::string_view> orders;
+    for (const auto& column : columns_)
       for (const auto& reading : column.form.date_readings)
         if (column.form.date_readings.size() > 1 && std::ranges::count(orders, reading.first) == 0)
           orders.push_back(reading.first);
-    }
     if (orders.empty()) orders.emplace_back();
-    const bool depends_on_mark =
-        std::ranges::any_of(columns_, [](const surveyed_column& each) { return each.form.depends_on_mark; });
-    const auto marks = marks_.substr(0, depends_on_mark ? 2 : 1);
-    const auto amounts = static_cast<size_t>(std::ranges::count_if(columns_, has_amounts));
-    const bool is_one = names.size() == 1;
-    auto out =
-        fmt::format("{} {} {} to have {}, which are stored unconverted. To convert them, load the table "
-                    "into an empty topic, and add{}",
-                    is_one ? "column" : "columns", program::join(names, ", "), is_one ? "seems" : "seem",
-                    amounts == 0              ? "dates"
-                    : amounts == names.size() ? "amounts"
-                                              : "dates and amounts",
-                    given_.wording == remedy_wording::command ? "" : " to 'pessoa produce -f csv'");
+    const auto marks = marks_.substr(0, find_two_readings() != nullptr ? 2 : 1);
+    std::string out;
     for (const auto order : orders)
       for (const char mark : marks) {
         std::vector<std::string> conditions;
@@ -100,31 +107,34 @@ private:
       if (std::ranges::count(columns_, name, &surveyed_column::name) == 0) others.push_back(quote_cell(name));
     if (others.empty()) return {};
     return fmt::format(
-        "\n  -Z also erases {} in {} {}; if it is a value there, leave out -Z, and empty the cells that "
+        "\n  {3} also erases {0} in {1} {2}; if it is a value there, leave out {3}, and empty the cells that "
         "lack a date or an amount",
-        quote_cell(*null_text_), others.size() == 1 ? "column" : "columns", program::join(others, ", "));
+        quote_cell(*null_text_), others.size() == 1 ? "column" : "columns", program::join(others, ", "),
+        option_text("-Z", given_.wording));
   }
 
   static std::string_view mark_name(char mark) { return mark == '.' ? "point" : "comma"; }
 
   [[nodiscard]] std::string flags_for(std::string_view order, char mark) const {
     std::vector<std::string> flags;
+    const auto add_flag = [&](std::string_view flag, std::string_view value) {
+      flags.push_back(option_text(flag, given_.wording, value));
+    };
     for (const auto& [name, form] : columns_) {
       const auto& readings = form.date_readings;
       const auto found = std::ranges::find(readings, order, &date_reading::first);
-      flags.push_back(
-          readings.empty()
-              ? "--number-column " + shell_word(name)
-              : "--date-column "
-                    + shell_word(name + "=" + (found == readings.end() ? readings[0] : *found).format));
+      if (readings.empty())
+        add_flag("--number-column", name);
+      else
+        add_flag("--date-column", name + "=" + (found == readings.end() ? readings[0] : *found).format);
     }
     if (!given_.style.decimal_mark && std::ranges::any_of(columns_, has_amounts))
-      flags.push_back(fmt::format("--decimal-mark {}", mark_name(mark)));
+      add_flag("--decimal-mark", mark_name(mark));
     auto currencies = given_.style.currencies;
     for (const auto& [name, form] : columns_)
       if (!form.currency.empty() && std::ranges::count(currencies, form.currency) == 0)
-        flags.push_back("--currency " + shell_word(currencies.emplace_back(form.currency)));
-    if (null_text_ != given_.null_text) flags.push_back("-Z " + shell_word(*null_text_));
+        add_flag("--currency", currencies.emplace_back(form.currency));
+    if (null_text_ != given_.null_text) add_flag("-Z", *null_text_);
     return program::join(flags, " ");
   }
 
@@ -136,23 +146,34 @@ private:
 
 } // namespace
 
-std::vector<std::string> advise_on_columns(std::vector<surveyed_column> columns,
-                                           const columns_by_text& with_null_words, char delimiter,
-                                           const input_options& given) {
+column_advice advise_on_columns(std::vector<surveyed_column> columns, const columns_by_text& with_null_words,
+                                char delimiter, const input_options& given) {
   // The other columns tell whether the point of 1.234 may separate thousands.
   std::ranges::stable_sort(columns, {}, has_plain_numbers);
   flag_advice advice{given};
-  std::vector<std::string> out;
+  column_advice out;
+  const surveyed_column* doubtful = nullptr;
+  std::string way_to_convert;
   for (const auto& column : columns) {
     const bool suggests_comma = advice.marks() == "," || (advice.marks() != "." && delimiter == ';');
     if (has_plain_numbers(column) && !suggests_comma) continue;
-    if (const auto obstacle = advice.add(column); !obstacle.empty())
-      out.push_back(
-          fmt::format("column {} seems to have {}, which are stored unconverted. No flag can convert "
-                      "them, because {}; correct the table",
-                      name_with_example(column), has_amounts(column) ? "amounts" : "dates", obstacle));
+    const auto obstacle = advice.add(column);
+    if (has_plain_numbers(column) && (doubtful == nullptr || !obstacle.empty())) doubtful = &column;
+    if (obstacle.empty()) continue;
+    const auto no_way = fmt::format("No flag can convert them, because {}; correct the table", obstacle);
+    if (doubtful == &column) way_to_convert = no_way;
+    out.warnings.push_back(fmt::format("column {} seems to have {}, which are stored unconverted. {}",
+                                       name_with_example(column), has_amounts(column) ? "amounts" : "dates",
+                                       no_way));
   }
-  if (auto warning = advice.warning(with_null_words)) out.push_back(std::move(*warning));
+  if (auto warning = advice.warning(with_null_words)) out.warnings.push_back(std::move(*warning));
+  // A schema takes 1,234 as text or refuses it, but would take 1.234 for a fraction.
+  if (doubtful == nullptr && !given.is_typed_later) doubtful = advice.find_two_readings();
+  if (doubtful == nullptr || given.style.decimal_mark) return out;
+  if (way_to_convert.empty()) way_to_convert = "To convert them, add" + advice.flag_lines(with_null_words);
+  out.refusal = fmt::format(
+      "the numbers in column {} may be fractions or thousands. {}\n  {} alone leaves them as they are",
+      name_with_example(*doubtful), way_to_convert, option_text("--decimal-mark", given.wording, "point"));
   return out;
 }
 

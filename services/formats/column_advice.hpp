@@ -16,9 +16,12 @@ struct surveyed_column {
 // The names of the columns that have a cell with that text.
 using columns_by_text = std::map<std::string, std::vector<std::string>>;
 
-// The warnings about these columns. Where their values can be read in several ways, there is a line of flags for each.
-std::vector<std::string> advise_on_columns(std::vector<surveyed_column> columns,
-                                           const columns_by_text& with_null_words, char delimiter,
-                                           const input_options& given);
+// Where values can be read in several ways, a message has a line of flags for each.
+struct column_advice {
+  std::vector<std::string> warnings;
+  std::optional<std::string> refusal; // a number has two readings, and no decimal mark is given
+};
+column_advice advise_on_columns(std::vector<surveyed_column> columns, const columns_by_text& with_null_words,
+                                char delimiter, const input_options& given);
 
 } // namespace pessoa::formats

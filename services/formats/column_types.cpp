@@ -6,6 +6,7 @@
 #include "schema/topic_config.hpp"
 #include "services/formats/csv_numbers.hpp"
 #include "services/formats/csv_parser.hpp"
+#include "services/formats/input_option_table.hpp"
 #include "services/types/amount_text.hpp"
 #include "services/types/form_survey.hpp"
 
@@ -17,7 +18,9 @@ namespace pessoa::formats {
 
 namespace {
 
-constexpr std::string_view null_text_remedy = "name the text that stands for null with -Z";
+std::string null_text_remedy(remedy_wording wording) {
+  return "name the text that stands for null with " + option_text("-Z", wording);
+}
 
 std::optional<types::local_form> form_of_cell(std::string_view cell) {
   types::form_survey survey;
@@ -25,14 +28,15 @@ std::optional<types::local_form> form_of_cell(std::string_view cell) {
   return survey.form();
 }
 
-error refuse_date(std::string_view cell, const declared_column& column) {
+error refuse_date(std::string_view cell, const declared_column& column, remedy_wording wording) {
   std::string fitting;
   if (const auto form = form_of_cell(cell))
     for (const auto& reading : form->date_readings)
       fitting += (fitting.empty() ? "; it would fit " : " or ") + shell_word(reading.format);
   return {ec::invalid_argument,
-          fmt::format("is not a date in the format {}{}; correct the cell or --date-column, or {}",
-                      shell_word(column.pattern->format()), fitting, null_text_remedy)};
+          fmt::format("is not a date in the format {}{}; correct the cell or {}, or {}",
+                      shell_word(column.pattern->format()), fitting, option_text("--date-column", wording),
+                      null_text_remedy(wording))};
 }
 
 // Also the capitals of Latin, Greek and Cyrillic, whose small letters have the same length in UTF-8.
@@ -102,7 +106,8 @@ std::optional<std::string> cell_converter::to_number(std::string_view cell, cons
   return to_json_number((amount->negative ? "-" : "") + *digits);
 }
 
-error cell_converter::refuse_number(std::string_view cell, const number_style& style) const {
+error cell_converter::refuse_number(std::string_view cell, const number_style& style,
+                                    remedy_wording wording) const {
   const auto amount = types::split_amount(cell);
   const bool fits_point = amount && types::plain_digits(amount->digits, '.');
   const bool fits_comma = amount && types::plain_digits(amount->digits, ',');
@@ -113,33 +118,32 @@ error cell_converter::refuse_number(std::string_view cell, const number_style& s
                         quote_cell(currency_))};
   std::string flags;
   if (!currency.empty() && std::ranges::count(style.currencies, currency) == 0 && form_of_cell(cell))
-    flags = " --currency " + shell_word(currency);
+    flags = " " + option_text("--currency", wording, currency);
   const bool fits_given = style.decimal_mark && (style.decimal_mark == ',' ? fits_comma : fits_point);
   if ((fits_point || fits_comma) && !fits_given && (currency.empty() || form_of_cell(cell))) {
     const bool has_mark = amount->digits.find_first_of(".,") != std::string_view::npos;
-    flags += fits_point && fits_comma && has_mark
-                 ? " --decimal-mark point or --decimal-mark comma, whichever the file has"
-             : fits_point ? " --decimal-mark point"
-                          : " --decimal-mark comma";
+    flags += " " + option_text("--decimal-mark", wording, fits_point ? "point" : "comma");
+    if (fits_point && fits_comma && has_mark)
+      flags += " or " + option_text("--decimal-mark", wording, "comma") + ", whichever the file has";
   }
   return {ec::invalid_argument,
           fmt::format("is not a number such as {}; {}", style.decimal_mark == ',' ? "-1234,5" : "-1234.5",
                       flags.empty() || !(fits_point || fits_comma)
-                          ? fmt::format("correct the cell, or {}", null_text_remedy)
+                          ? fmt::format("correct the cell, or {}", null_text_remedy(wording))
                           : "give" + flags)};
 }
 
 result<std::string> cell_converter::convert(std::string_view cell, const declared_column& column,
-                                            const number_style& style) {
+                                            const number_style& style, remedy_wording wording) {
   cell = trim_blanks(cell);
   if (cell.empty()) return std::string{"null"};
   if (column.type == column_type::number) {
     auto number = to_number(cell, style);
-    if (!number) return refuse_number(cell, style);
+    if (!number) return refuse_number(cell, style, wording);
     return std::move(*number);
   }
   const auto time = column.pattern->read(cell);
-  if (!time) return refuse_date(cell, column);
+  if (!time) return refuse_date(cell, column, wording);
   auto text = types::format_rfc3339(time->micros);
   if (column.type == column_type::date)
     text.erase(text.find('T'));

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "schema/base/result.hpp"
+#include "schema/remedy_wording.hpp"
 #include "services/types/date_pattern.hpp"
 
 #include <optional>
@@ -41,14 +42,15 @@ class cell_converter {
 public:
   // The JSON for the cell, which is null for a blank one. Error: invalid_argument, whose message continues a sentence
   // about the cell.
-  result<std::string> convert(std::string_view cell, const declared_column& column,
-                              const number_style& style);
+  result<std::string> convert(std::string_view cell, const declared_column& column, const number_style& style,
+                              remedy_wording wording);
   // For a column without a declared type: the JSON number, unless the cell is other text or may be a code.
   std::optional<std::string> convert_if_number(std::string_view cell, const number_style& style);
 
 private:
   std::optional<std::string> to_number(std::string_view cell, const number_style& style);
-  [[nodiscard]] error refuse_number(std::string_view cell, const number_style& style) const;
+  [[nodiscard]] error refuse_number(std::string_view cell, const number_style& style,
+                                    remedy_wording wording) const;
 
   std::string currency_; // of the first amount that had one; the others must have the same
 };

@@ -58,6 +58,8 @@ result<bool> csv_input::try_sample() {
     return error{ec::invalid_argument, "the input is JSON, not CSV; give "
                                            + remedy_text(remedy_code::format_jsonl, options_.wording) + " or "
                                            + remedy_text(remedy_code::format_json, options_.wording)};
+  if (buffer_.find('\0') < 2)
+    return csv_error(1, "it is not UTF-8; " + suggest_encoding(buffer_, options_.wording));
   PESSOA_TRY(auto layout, detect_csv_layout(buffer_, ended_, options_));
   csv_table trial{layout, options_};
   bool has_records = false;
@@ -69,6 +71,8 @@ result<bool> csv_input::try_sample() {
   if (!ended_ && !trial.has_header())
     return csv_error(trial.next_line(),
                      "no header row ends within the first MiB; is a closing quote missing?");
+  if (ended_ || !options_.is_checked_whole) PESSOA_CHECK(trial.check_numbers());
+  layout.unnamed_columns = trial.unnamed_columns();
   table_.emplace(std::move(layout), options_);
   advice_due_ = std::chrono::steady_clock::now() + csv_advice_delay;
   return true;
@@ -95,7 +99,10 @@ result<std::optional<json_record>> csv_input::next() {
     auto text = std::string_view{buffer_}.substr(consumed_);
     auto record = table_->parse_record(text, ended_);
     consumed_ = buffer_.size() - text.size();
-    if (record && !*record && ended_) table_->warn_of_columns();
+    if (record && !*record && ended_) {
+      PESSOA_CHECK(table_->check_numbers());
+      table_->warn_of_columns();
+    }
     if (!record || *record || ended_) return record;
     PESSOA_CHECK(read_more());
     if (advice_due_ && std::chrono::steady_clock::now() >= *advice_due_) {

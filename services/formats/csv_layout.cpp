@@ -2,11 +2,17 @@
 
 #include "schema/remedies.hpp"
 #include "schema/topic_config.hpp"
+#include "services/formats/csv_output.hpp"
+#include "services/formats/csv_summaries.hpp"
+#include "services/formats/input_option_table.hpp"
 #include "services/formats/record_format.hpp"
+#include "services/types/form_survey.hpp"
 
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
+#include <span>
 
 namespace pessoa::formats {
 
@@ -27,11 +33,13 @@ struct csv_reading {
   std::vector<sampled_row> rows; // without the empty ones
   size_t header = 0;             // index of rows
   size_t matching = 0;           // rows below the header that have its number of cells
+  size_t shorter = 0;            // those with fewer, but several
   size_t ragged = 0;             // the others, and a row with broken quoting
 
   [[nodiscard]] uint64_t header_line() const { return rows[header].line; }
   [[nodiscard]] size_t columns() const { return rows.empty() ? 0 : rows[header].width(); }
-  [[nodiscard]] bool plausible() const { return matching > ragged || (header == 0 && ragged == 0); }
+  [[nodiscard]] bool plausible() const { return matching + shorter > ragged || (header == 0 && ragged == 0); }
+  [[nodiscard]] size_t misfits() const { return shorter + ragged; }
 };
 
 // A number, an amount, a date or a time: digits, and no letter or other script.
@@ -105,7 +113,8 @@ csv_reading read_sample(std::string_view sample, bool complete, char delimiter, 
   for (size_t i = reading.header + 1; i < reading.rows.size(); ++i) {
     auto& row = reading.rows[i];
     bool matches = row.cells.size() >= header.width() && row.width() <= header.cells.size();
-    ++(matches ? reading.matching : reading.ragged);
+    const bool is_shorter = row.cells.size() > 1 && row.cells.size() < header.width();
+    ++(matches ? reading.matching : is_shorter ? reading.shorter : reading.ragged);
   }
   return reading;
 }
@@ -113,14 +122,14 @@ csv_reading read_sample(std::string_view sample, bool complete, char delimiter, 
 // Requires: `readings` is not empty. An implausible reading is returned only so that its ragged row gets reported.
 result<csv_reading> choose_reading(std::vector<csv_reading> readings, remedy_wording wording) {
   auto rank = [](const csv_reading& r) {
-    return std::tuple{!r.plausible(), r.header_line(), r.ragged, SIZE_MAX - r.columns()};
+    return std::tuple{!r.plausible(), r.header_line(), r.misfits(), SIZE_MAX - r.columns()};
   };
   std::stable_sort(readings.begin(), readings.end(), [&](auto& a, auto& b) { return rank(a) < rank(b); });
   auto& best = readings.front();
   for (size_t i = 1; i < readings.size(); ++i) {
     auto& other = readings[i];
     if (!other.plausible() || other.header_line() != best.header_line()) break;
-    if (other.ragged > best.ragged && other.columns() <= best.columns()) continue;
+    if (other.misfits() > best.misfits() && other.columns() <= best.columns()) continue;
     return csv_error(best.header_line(),
                      fmt::format("the delimiter may be '{0}' ({1} columns) or '{2}' ({3} columns); give "
                                  "{4} '{0}' or {4} '{2}'",
@@ -129,6 +138,73 @@ result<csv_reading> choose_reading(std::vector<csv_reading> readings, remedy_wor
                                  remedy_text(remedy_code::delimiter, wording)));
   }
   return std::move(best);
+}
+
+bool have_same_cells(const csv_row& a, const csv_row& b) {
+  return std::ranges::equal(a.cells, b.cells, {}, &csv_cell::text, &csv_cell::text);
+}
+
+// Whether rows[at] has a word in a column that has figures below it, and mostly none between it and the header.
+bool names_figures(const csv_reading& reading, size_t at) {
+  const std::span rows{reading.rows};
+  const auto above = rows.first(at).subspan(reading.header + 1), below = rows.subspan(at + 1);
+  for (size_t column = 0; column < rows[at].cells.size(); ++column) {
+    const auto has_figures = [column](const csv_row& row) {
+      return column < row.cells.size() && has_only_figures(row.cells[column]);
+    };
+    const auto has_word = [&](const csv_row& row) {
+      return column < row.cells.size() && !has_figures(row) && !row.cells[column].blank()
+             && !types::is_null_word(row.cells[column].text);
+    };
+    // The last rows may be totals and notes.
+    const auto figures = std::ranges::find_if(below, has_figures);
+    const auto words = std::ranges::find_if(below, has_word);
+    const bool has_figures_below = figures < words && std::none_of(words, below.end(), has_figures);
+    if (has_word(rows[at]) && has_figures_below
+        && 2 * std::ranges::count_if(above, has_figures) <= std::ssize(above))
+      return true;
+  }
+  return false;
+}
+
+// A later row that may be the header, with titles above it.
+std::optional<size_t> find_rival_header(const csv_reading& reading) {
+  const auto& rows = reading.rows;
+  const auto second = reading.header + 1;
+  for (size_t at = second; at + 1 < rows.size() && at <= title_rows_max; ++at) {
+    if (has_numbers(rows[at]) || have_same_cells(rows[at], rows[reading.header])) continue;
+    const bool stands_apart =
+        rows[at].after_empty_row && !rows[at + 1].after_empty_row && has_numbers(rows[at + 1]);
+    if (names_figures(reading, at)
+        || (at == second && (stands_apart || (reading.matching == 0 && rows[at].filled > 1))))
+      return at;
+  }
+  return std::nullopt;
+}
+
+error two_headers(const csv_row& header, const csv_row& rival, bool is_next, remedy_wording wording) {
+  const auto line_option = [wording](const csv_row& row) {
+    return option_text("--header-line", wording, std::to_string(row.line));
+  };
+  auto message = fmt::format("this may be the header, or a title above the header in line {}; give {} or {}",
+                             rival.line, line_option(header), line_option(rival));
+  if (is_next && rival.width() <= header.width()) {
+    std::string names;
+    for (const auto& cell : std::span{header.cells}.first(header.width())) {
+      append_csv_cell(names, trim_blanks(cell.text), csv_cells::exact);
+      names += ',';
+    }
+    names.pop_back();
+    message += fmt::format("; if line {} has units, give {} {}", rival.line, line_option(rival),
+                           option_text("--columns", wording, names));
+  }
+  return csv_error(header.line, message);
+}
+
+bool is_export_of_console(const csv_row& header) {
+  constexpr std::array<std::string_view, 6> names{"partition", "offset", "timestamp",
+                                                  "key",       "value",  "headers"};
+  return std::ranges::equal(header.cells, names, {}, &csv_cell::text);
 }
 
 // Rejects a detected header that may just as well be data or a title.
@@ -141,52 +217,80 @@ result<void> check_header(const csv_reading& reading, bool complete, remedy_word
   auto years = std::count_if(cells.begin(), cells.end(), is_year);
   for (auto& cell : cells)
     if (is_numeric(cell) && !(years >= 2 && is_year(cell)))
-      return csv_error(
-          line, fmt::format("{0} looks like data, not like a column name; {3}, or give the header's "
-                            "line with {2} ({2} {1} takes this one)",
-                            pessoa::quoted(cell.text), line, option,
-                            wording == remedy_wording::command ? "name the columns with --columns A,B,C"
-                                                               : "add a header row"));
-  if (complete && at > 0 && reading.matching + reading.ragged == 0)
+      return csv_error(line,
+                       fmt::format("{0} looks like data, not like a column name; {3}, or give the header's "
+                                   "line with {2} ({2} {1} takes this one)",
+                                   pessoa::quoted(cell.text), line, option,
+                                   "name the columns with " + option_text("--columns", wording, "A,B,C")));
+  if (complete && at > 0 && reading.matching + reading.misfits() == 0)
     return csv_error(line, "only this row has several cells; give the header's line with " + option
                                + ", and quote cells that hold the delimiter");
-  bool second_header = at + 2 < rows.size() && rows[at + 1].after_empty_row && !rows[at + 2].after_empty_row
-                       && !has_numbers(rows[at + 1]) && has_numbers(rows[at + 2]);
-  if (second_header)
-    return csv_error(line,
-                     fmt::format("this may be the header, or a title above the header in line {1}; give "
-                                 "{2} {0} or {2} {1}",
-                                 line, rows[at + 1].line, option));
+  if (is_export_of_console(rows[at]))
+    return csv_error(
+        line, fmt::format("this is an export for spreadsheets, which does not tell nulls from empty text; "
+                          "export the records as JSON to copy them, or give {} to store each row as a value",
+                          option_text("--header-line", wording, std::to_string(line))));
+  if (const auto rival = find_rival_header(reading))
+    return two_headers(rows[at], rows[*rival], *rival == at + 1, wording);
   return {};
 }
 
-bool has_numbers_below_header(const csv_reading& reading) {
-  return std::any_of(reading.rows.begin() + static_cast<ptrdiff_t>(reading.header) + 1, reading.rows.end(),
-                     has_numbers);
+size_t widest_row(const csv_reading& reading) {
+  return std::ranges::max(reading.rows, {}, [](const csv_row& row) { return row.cells.size(); }).cells.size();
 }
 
-// The delimiter is the one that gives the first row a cell for each name, and leaves the fewest ragged rows.
-result<csv_layout> fit_to_names(csv_layout layout, const std::vector<csv_reading>& readings, size_t names) {
+// Rejects names that no row has as many cells for, and a first row that may be a header.
+result<void> check_names(const csv_reading& reading, const input_options& options) {
+  const auto option = [&](std::string_view flag) { return option_text(flag, options.wording); };
+  const auto& first = reading.rows[0];
+  const auto& names = options.column_names;
+  if (widest_row(reading) < names.size())
+    return csv_error(
+        first.line,
+        fmt::format("the row has {} {}, but {} names {} (delimiter '{}'); correct one of them, or give {}",
+                    first.cells.size(), first.cells.size() == 1 ? "cell" : "cells", option("--columns"),
+                    names.size(), show_literal({&reading.delimiter, 1}), option("--delimiter")));
+  if (options.header_line || options.has_no_header || has_numbers(first) || reading.rows.size() < 2
+      || !std::all_of(reading.rows.begin() + 1, reading.rows.end(), has_numbers)
+      || spells_names(first, names))
+    return {};
+  return csv_error(first.line,
+                   fmt::format("this may be a header or a record; give {} to skip it, or {} to keep it",
+                               option_text("--header-line", options.wording, std::to_string(first.line)),
+                               option_text("--header-line", options.wording, "0")));
+}
+
+// The delimiter is the one that gives a row a cell for each name, and leaves the fewest other rows.
+result<csv_layout> fit_to_names(csv_layout layout, const std::vector<csv_reading>& readings,
+                                const input_options& options) {
+  const auto names = options.column_names.size();
   const csv_reading* fitting = nullptr;
   for (const auto& reading : readings) {
-    if (reading.rows[0].cells.size() < names || reading.columns() > names) continue;
-    if (fitting != nullptr && reading.ragged > fitting->ragged) continue;
-    if (fitting != nullptr && reading.ragged == fitting->ragged)
-      return csv_error(
-          reading.header_line(),
-          fmt::format("the delimiter may be '{0}' or '{1}'; give --delimiter '{0}' or --delimiter '{1}'",
-                      show_literal({&fitting->delimiter, 1}), show_literal({&reading.delimiter, 1})));
+    if (widest_row(reading) < names || reading.columns() > names) continue;
+    if (fitting != nullptr && reading.misfits() > fitting->misfits()) continue;
+    if (fitting != nullptr && reading.misfits() == fitting->misfits())
+      return csv_error(reading.header_line(),
+                       fmt::format("the delimiter may be '{0}' or '{1}'; give {2} '{0}' or {2} '{1}'",
+                                   show_literal({&fitting->delimiter, 1}),
+                                   show_literal({&reading.delimiter, 1}),
+                                   remedy_text(remedy_code::delimiter, options.wording)));
     fitting = &reading;
   }
-  if (fitting == nullptr && !readings.empty()) fitting = &readings.front(); // its first row gets reported
+  if (fitting == nullptr && !readings.empty()) fitting = &readings.front();
   if (fitting == nullptr) return layout;
+  PESSOA_CHECK(check_names(*fitting, options));
   layout.delimiter = fitting->delimiter;
-  layout.is_first_row_in_doubt = !has_numbers(fitting->rows[0]) && fitting->rows.size() > 1
-                                 && std::all_of(fitting->rows.begin() + 1, fitting->rows.end(), has_numbers);
   return layout;
 }
 
 } // namespace
+
+bool spells_names(const csv_row& row, const std::vector<std::string>& names) {
+  const auto spells = [](const csv_cell& cell, const std::string& name) {
+    return find_column(trim_blanks(cell.text), {name}).has_value();
+  };
+  return names.size() > 1 && std::ranges::equal(std::span{row.cells}.first(row.width()), names, spells);
+}
 
 std::optional<char> find_usual_delimiter(std::string_view text) {
   auto at = text.find_first_of(usual_delimiters);
@@ -207,7 +311,11 @@ result<csv_layout> detect_csv_layout(std::string_view sample, bool complete, con
         reading.columns() > 1
         || (!options.column_names.empty() && !reading.rows.empty() && reading.rows[0].cells.size() > 1))
       readings.push_back(std::move(reading));
-  if (!options.column_names.empty()) return fit_to_names(layout, readings, options.column_names.size());
+  if (!options.column_names.empty()) {
+    if (auto whole = read_with(layout.delimiter); readings.empty() && !whole.rows.empty())
+      readings.push_back(std::move(whole));
+    return fit_to_names(layout, readings, options);
+  }
   if (readings.empty()) {
     // One column, perhaps with empty ones behind it; or a header whose quoting the parser will report.
     if (!given) layout.delimiter = delimiter_after_first_cell(sample).value_or(',');
@@ -220,7 +328,6 @@ result<csv_layout> detect_csv_layout(std::string_view sample, bool complete, con
   if (options.header_line) return layout;
   PESSOA_CHECK(check_header(reading, complete, options.wording));
   layout.header_line = reading.header_line();
-  layout.is_first_row_in_doubt = reading.matching > 0 && !has_numbers_below_header(reading);
   if (reading.header > 0) layout.first_title = reading.rows.front();
   return layout;
 }

@@ -19,7 +19,13 @@ bool begins_with_sign(std::string_view text) {
                              [&](const char* sign) { return text.starts_with(sign); });
 }
 
+// Text that only has apostrophes before a formula gets one more, so that a load can tell which is ours.
+std::string_view after_apostrophes(std::string_view text) {
+  return text.substr(std::min(text.find_first_not_of('\''), text.size()));
+}
+
 bool could_be_formula(std::string_view text) {
+  text = after_apostrophes(text);
   if (text.starts_with('\t') || text.starts_with('\r') || text.starts_with('\n')) return true;
   return begins_with_sign(text) && !types::split_number(text);
 }
@@ -28,7 +34,8 @@ bool could_be_formula(std::string_view text) {
 // That cell goes on into our next ones, so it is no number.
 bool could_begin_formula(std::string_view text, size_t index) {
   if (std::string_view{";\t\r\n"}.find(text[index]) == std::string_view::npos) return false;
-  const auto rest = text.substr(std::min(text.find_first_not_of("\" ", index + 1), text.size()));
+  auto rest = after_apostrophes(text.substr(index + 1));
+  rest.remove_prefix(std::min(rest.find_first_not_of("\" "), rest.size()));
   return !rest.empty() && !is_control_or_space(rest.front()) && begins_with_sign(rest);
 }
 
@@ -46,6 +53,14 @@ void append_csv_cell(std::string& out, std::string_view text, csv_cells style) {
     if (is_guarded && could_begin_formula(text, i)) out += '\'';
   }
   if (is_quoted) out += '"';
+}
+
+std::string without_guards(std::string_view cell) {
+  std::string out;
+  for (size_t i = 0; i < cell.size(); ++i)
+    if (cell[i] != '\'' || i == 0 || !could_begin_formula(cell, i - 1)) out += cell[i];
+  if (out.starts_with('\'') && could_be_formula(out)) out.erase(0, 1);
+  return out;
 }
 
 } // namespace pessoa::formats

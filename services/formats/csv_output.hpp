@@ -15,4 +15,7 @@ enum class csv_cells : uint8_t {
 // Empty text is written as "", so that it differs from a null, for which the caller writes nothing.
 void append_csv_cell(std::string& out, std::string_view text, csv_cells style);
 
+// The text that a guarded cell was written for: it lacks exactly the apostrophes that the guard adds.
+std::string without_guards(std::string_view cell);
+
 } // namespace pessoa::formats

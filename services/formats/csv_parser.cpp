@@ -31,8 +31,23 @@ size_t csv_row::width() const {
   return count;
 }
 
+// Appends the bytes that change no state to the cell, short of the last one and of the row's limit.
+void csv_parser::take_ordinary_bytes(std::string_view& text) {
+  const char stop = state_ == state::quoted ? '"' : delimiter_;
+  const auto count_max =
+      std::min(text.size() - 1, input_record_bytes_max - std::min(row_bytes_, input_record_bytes_max));
+  size_t count = 0;
+  while (count < count_max && text[count] != stop && text[count] != '\n' && text[count] != '\r')
+    ++count;
+  row_.cells.back().text.append(text.substr(0, count));
+  text.remove_prefix(count);
+  row_bytes_ += count;
+  after_return_ = after_return_ && count == 0;
+}
+
 result<bool> csv_parser::parse_row(std::string_view& text, bool last) {
   while (!text.empty()) {
+    if (state_ == state::quoted || (state_ == state::unquoted && !cell_blank_)) take_ordinary_bytes(text);
     char c = text.front();
     text.remove_prefix(1);
     bool completes_crlf = c == '\n' && after_return_;

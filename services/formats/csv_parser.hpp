@@ -46,6 +46,7 @@ public:
 
 private:
   enum class state { between_rows, unquoted, quoted, after_quote, after_quoted_cell };
+  void take_ordinary_bytes(std::string_view& text);
   result<bool> consume(char c);
   result<void> begin_cell();
 

@@ -3,8 +3,9 @@
 #include "schema/base/json_string.hpp"
 #include "schema/remedies.hpp"
 #include "schema/topic_config.hpp"
-#include "services/formats/column_advice.hpp"
 #include "services/formats/csv_numbers.hpp"
+#include "services/formats/csv_output.hpp"
+#include "services/formats/input_option_table.hpp"
 #include "services/formats/record_format.hpp"
 #include "services/formats/record_json.hpp"
 #include "services/formats/text_encoding.hpp"
@@ -14,26 +15,21 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cctype>
-#include <cmath>
 #include <map>
 #include <span>
-#include <strings.h>
 
 namespace pessoa::formats {
 
 namespace {
 
-// Data frames are saved with their index in a first column that has no name.
-constexpr std::string_view index_column_name = "column1";
-
-result<void> check_encoding(const csv_row& row) {
+result<void> check_encoding(const csv_row& row, remedy_wording wording) {
   for (auto& cell : row.cells) {
     if (cell.text.find('\0') != std::string::npos)
       return csv_error(row.line,
                        "a cell holds a NUL byte, so this is not text; save the table as CSV in UTF-8");
     if (!is_utf8(cell.text))
-      return csv_error(row.line, pessoa::quoted(cell.text) + " is not UTF-8; " + iconv_remedy);
+      return csv_error(row.line,
+                       pessoa::quoted(cell.text) + " is not UTF-8; " + suggest_encoding(cell.text, wording));
   }
   return {};
 }
@@ -54,57 +50,6 @@ bool is_padded(const csv_row& header) {
   return width > 1;
 }
 
-// A label such as "Total" in the first cell.
-bool looks_like_totals(const csv_row& row) {
-  constexpr std::string_view labels[] = {"total", "totals", "subtotal", "grand total",
-                                         "sum",   "summe",  "gesamt"};
-  auto label = trim_blanks(row.cells[0].text);
-  if (label.ends_with(':')) label.remove_suffix(1);
-  auto is_label = [&](std::string_view known) {
-    return known.size() == label.size() && ::strncasecmp(known.data(), label.data(), known.size()) == 0;
-  };
-  return std::any_of(std::begin(labels), std::end(labels), is_label);
-}
-
-bool has_empty_cells(const csv_row& row, size_t columns) {
-  return row.cells.size() < columns
-         || std::ranges::any_of(std::span{row.cells}.first(columns), [](auto& cell) { return cell.blank(); });
-}
-
-bool has_words_after_label(const csv_row& row, size_t columns) {
-  return std::ranges::any_of(std::span{row.cells}.first(columns).subspan(1), [](const auto& cell) {
-    return cell.text.find_first_of("0123456789") == std::string::npos;
-  });
-}
-
-// The amount in a cell such as "$1,234.50", with this decimal mark; 0 for words and dates. It only has to find sums.
-double rough_amount(std::string_view text, char mark) {
-  double digits = 0, scale = 0, sign = 1;
-  for (const char c : text) {
-    if (c >= '0' && c <= '9') {
-      digits = digits * 10 + (c - '0');
-      scale *= 10;
-    } else if (c == mark) {
-      scale = 1;
-    } else if (c == '-' || c == '(') {
-      if (digits != 0) return 0;
-      sign = -1;
-    } else if (std::isalpha(static_cast<unsigned char>(c)) != 0) {
-      return 0;
-    }
-  }
-  return sign * digits / std::max(scale, 1.0);
-}
-
-// An empty first cell, and a few characters without digits in the others: ",kg,$".
-bool looks_like_units(const csv_row& row) {
-  constexpr size_t unit_bytes_max = 6;
-  return row.cells[0].blank() && std::all_of(row.cells.begin(), row.cells.end(), [&](auto& cell) {
-           return cell.text.size() <= unit_bytes_max
-                  && cell.text.find_first_of("0123456789") == std::string::npos;
-         });
-}
-
 std::string list_columns(const std::vector<std::string>& names) {
   constexpr size_t listed_max = 8;
   std::vector<std::string> listed;
@@ -122,53 +67,127 @@ csv_table::csv_table(csv_layout layout, input_options options)
     : layout_(std::move(layout)), options_(std::move(options)),
       parser_(layout_.delimiter, layout_.header_line) {}
 
-result<std::optional<json_record>> csv_table::parse_record(std::string_view& text, bool last) {
+// An export writes empty text in quotes, so such a row is a record.
+bool csv_table::is_empty(const csv_row& row) const {
+  return is_end_of_file_mark(row)
+         || (row.width() == 0
+             && (!has_header() || quotes_all_ || std::ranges::none_of(row.cells, &csv_cell::quoted)));
+}
+
+// Passes empty rows and headers. False if the text ran out first.
+result<bool> csv_table::next_data_row(std::string_view& text, bool last) {
   while (true) {
     PESSOA_TRY(bool complete, parser_.parse_row(text, last));
     if (!complete && last && !has_header() && options_.header_line)
       return csv_error(layout_.header_line, "the input ends before the header; correct "
                                                 + remedy_text(remedy_code::header_line, options_.wording));
-    if (!complete) return std::optional<json_record>{};
+    if (!complete) return false;
     auto& row = parser_.row();
-    if (row.width() == 0 || is_end_of_file_mark(row)) continue;
-    PESSOA_CHECK(check_encoding(row));
+    if (is_empty(row)) {
+      follows_empty_row_ = true;
+      continue;
+    }
+    PESSOA_CHECK(check_encoding(row, options_.wording));
     if (!has_header()) {
       PESSOA_CHECK(read_header(row));
       if (options_.column_names.empty() || options_.header_line) continue;
     }
-    if (!repeats_header(row)) {
-      PESSOA_TRY(const bool is_skipped, skips_totals(row));
-      if (is_skipped) continue;
-      PESSOA_CHECK(check_cell_count(row));
-      warn_unless_data(row);
-      PESSOA_TRY(auto record, to_record(row));
-      return std::optional{std::move(record)};
-    } else if (!std::exchange(warned_of_repeated_header_, true)) {
+    if (!repeats_header(row)) return true;
+    if (!std::exchange(warned_of_repeated_header_, true))
       warnings_.push_back(fmt::format("line {} repeats the header; such rows are skipped", row.line));
-    }
   }
+}
+
+result<std::optional<json_record>> csv_table::parse_record(std::string_view& text, bool last) {
+  using verdict = summary_finder::verdict;
+  while (true) {
+    if (!waiting_) {
+      PESSOA_TRY(const bool has_row, next_data_row(text, last));
+      if (!has_row && last && held_) PESSOA_CHECK(leave_out(std::exchange(held_, {})->line, verdict::totals));
+      if (!has_row) return std::optional<json_record>{};
+      waiting_ = summaries_ ? summaries_->judge(parser_.row(), std::exchange(follows_empty_row_, false))
+                            : verdict::record;
+    }
+    if (const auto held = std::exchange(held_, {})) {
+      if (waiting_ != verdict::note) {
+        PESSOA_TRY(auto record, to_record(*held));
+        return std::optional{std::move(record)};
+      }
+      PESSOA_CHECK(leave_out(held->line, verdict::totals));
+    }
+    const auto kind = *std::exchange(waiting_, {});
+    if (kind == verdict::record) {
+      PESSOA_TRY(auto record, to_record(parser_.row()));
+      return std::optional{std::move(record)};
+    }
+    if (kind == verdict::totals_if_last)
+      held_ = parser_.row();
+    else
+      PESSOA_CHECK(leave_out(parser_.row().line, kind));
+  }
+}
+
+result<void> csv_table::leave_out(uint64_t line, summary_finder::verdict kind) {
+  const auto* what = kind == summary_finder::verdict::note ? "a note or a broken row" : "a row of totals";
+  if (options_.totals != totals_policy::skip)
+    return csv_error(line, fmt::format("this looks like {}; {}", what,
+                                       remedy_text(remedy_code::choose_totals, options_.wording)));
+  if (!std::exchange(warned_of_totals_, true))
+    warnings_.push_back(fmt::format("line {} looks like {}; such rows are skipped", line, what));
+  return {};
+}
+
+void csv_table::set_name(size_t column, std::string name) {
+  append_json_string(columns_[column].json_name, name);
+  columns_[column].json_name += ':';
+  names_[column] = std::move(name);
+}
+
+std::string csv_table::invented_name(size_t column) const {
+  auto name = fmt::format("column{}", column + 1);
+  while (std::ranges::count(header_, name) > 0)
+    name += '_';
+  return name;
+}
+
+void csv_table::invent_name(size_t column) {
+  if (!names_[column].empty()) return;
+  set_name(column, invented_name(column));
+  if (unnamed_columns_.empty())
+    warnings_.push_back(
+        fmt::format("column {} has no name; its field is \"{}\"", column + 1, names_[column]));
+  unnamed_columns_.push_back(column);
 }
 
 result<void> csv_table::read_header(const csv_row& row) {
   layout_.header_line = row.line;
-  names_ = options_.column_names;
-  if (names_.empty() || options_.header_line) padded_ = is_padded(row);
-  if (!names_.empty()) return find_flagged_columns(row.line);
-  std::map<std::string_view, size_t> columns;
-  for (size_t i = 0, width = row.width(); i < width; ++i) {
-    auto name = column_name(row.cells[i]);
-    names_.emplace_back(name);
+  header_ = options_.column_names;
+  const bool has_given_names = !header_.empty();
+  if (!has_given_names || options_.header_line) padded_ = is_padded(row);
+  quotes_all_ = std::ranges::all_of(row.cells, &csv_cell::quoted);
+  std::map<std::string, size_t> columns;
+  for (size_t i = 0, width = has_given_names ? 0 : row.width(); i < width; ++i) {
+    const auto cell = column_name(row.cells[i]);
+    const auto& name =
+        header_.emplace_back(options_.has_exact_cells ? std::string{cell} : without_guards(cell));
     if (name.empty()) continue;
     if (auto added = columns.emplace(name, i); !added.second)
-      return csv_error(row.line, fmt::format("columns {} and {} are both named {}; rename one of them",
-                                             added.first->second + 1, i + 1, pessoa::quoted(name)));
+      return csv_error(
+          row.line,
+          fmt::format(
+              "columns {} and {} are both named {}; rename one of them, or give {} and all names with {}",
+              added.first->second + 1, i + 1, pessoa::quoted(name),
+              option_text("--header-line", options_.wording, std::to_string(row.line)),
+              option_text("--columns", options_.wording)));
   }
+  names_.resize(has_given_names ? header_.size() : row.cells.size());
+  columns_.resize(names_.size());
+  for (size_t i = 0; i < header_.size(); ++i)
+    if (!header_[i].empty()) set_name(i, header_[i]);
+  for (const auto column : layout_.unnamed_columns)
+    invent_name(column);
+  if (options_.totals != totals_policy::keep) summaries_.emplace(header_.size());
   PESSOA_CHECK(find_flagged_columns(row.line));
-  if (layout_.is_first_row_in_doubt && !layout_.single_column && options_.wording == remedy_wording::command)
-    warnings_.push_back(
-        fmt::format("line {0} is taken as the header ({1}); if it is data, name the columns with "
-                    "--columns, and if not, --header-line {0} says so",
-                    row.line, list_columns(names_)));
   if (auto& title = layout_.first_title) {
     auto cell = std::find_if(title->cells.begin(), title->cells.end(), [](auto& c) { return !c.blank(); });
     warnings_.push_back(fmt::format("line {} is taken as the header, and the text above it ({}) is skipped; "
@@ -177,30 +196,37 @@ result<void> csv_table::read_header(const csv_row& row) {
                                     remedy_text(remedy_code::header_line, options_.wording)));
   }
   if (layout_.single_column)
-    warnings_.push_back("the table has one column, " + pessoa::quoted(names_.back())
+    warnings_.push_back("the table has one column, " + pessoa::quoted(header_.back())
                         + "; if it has more, give " + remedy_text(remedy_code::delimiter, options_.wording));
   return {};
 }
 
-result<size_t> csv_table::column_for(const std::string& wanted, const std::string& purpose,
-                                     uint64_t line) const {
+result<size_t> csv_table::column_for(const std::string& wanted, const std::string& purpose, uint64_t line) {
   const std::vector<std::string_view> names{names_.begin(), names_.end()};
   if (const auto found = find_column(wanted, names)) return *found;
-  if (wanted == index_column_name && names_.front().empty()) return size_t{0};
-  return csv_error(line, fmt::format("{} has no column {} {}; {}",
-                                     options_.column_names.empty() ? "the header" : "--columns",
-                                     pessoa::quoted(wanted), purpose, suggest_field(wanted, names)));
+  for (size_t i = 0; i < names_.size(); ++i)
+    if (names_[i].empty() && wanted == invented_name(i)) {
+      invent_name(i);
+      return i;
+    }
+  return csv_error(
+      line,
+      fmt::format("{} has no column {} {}; {}",
+                  options_.column_names.empty() ? "the header" : option_text("--columns", options_.wording),
+                  pessoa::quoted(wanted), purpose, suggest_field(wanted, names)));
 }
 
 result<void> csv_table::find_flagged_columns(uint64_t line) {
-  columns_.resize(names_.size());
   if (options_.key_field) {
     PESSOA_TRY(key_column_, column_for(*options_.key_field,
                                        remedy_text(remedy_code::for_key_field, options_.wording), line));
   }
   for (const auto& each : options_.declared) {
-    PESSOA_TRY(const auto at,
-               column_for(each.name, each.pattern ? "for --date-column" : "for --number-column", line));
+    PESSOA_TRY(
+        const auto at,
+        column_for(each.name,
+                   "for " + option_text(each.pattern ? "--date-column" : "--number-column", options_.wording),
+                   line));
     auto& declared = columns_[at].declared;
     if (declared
         && (declared->type != each.type
@@ -213,12 +239,11 @@ result<void> csv_table::find_flagged_columns(uint64_t line) {
 }
 
 bool csv_table::repeats_header(const csv_row& row) const {
-  if (names_.size() < 2 || row.width() != names_.size()) return false;
-  for (size_t i = 0; i < names_.size(); ++i) {
-    const auto name = column_name(row.cells[i]);
-    if (name == names_[i] || (i == 0 && name.empty() && names_[0] == index_column_name)) continue;
-    if (options_.column_names.empty() || has_records_ || !find_column(name, {names_[i]})) return false;
-  }
+  if (header_.size() < 2 || row.width() != header_.size()) return false;
+  if (!options_.column_names.empty() && !has_records_ && spells_names(row, header_))
+    return !options_.has_no_header;
+  for (size_t i = 0; i < header_.size(); ++i)
+    if (column_name(row.cells[i]) != header_[i]) return false;
   return true;
 }
 
@@ -230,90 +255,47 @@ result<void> csv_table::check_cell_count(const csv_row& row) const {
                                              show_literal({&*delimiter, 1}), layout_.header_line,
                                              remedy_text(remedy_code::delimiter, options_.wording),
                                              remedy_text(remedy_code::header_line, options_.wording)));
-  bool too_few = row.cells.size() < names_.size();
-  if (!too_few && row.width() <= names_.size()) return {};
-  auto count = too_few ? row.cells.size() : row.width();
+  const auto count = row.width();
+  if (count <= names_.size()) return {};
+  const auto option = [&](std::string_view flag) { return option_text(flag, options_.wording); };
   if (!options_.column_names.empty())
-    return csv_error(row.line,
-                     fmt::format("the row has {} {}, but --columns names {} (delimiter '{}'); correct one of "
-                                 "them, or give --delimiter",
-                                 count, count == 1 ? "cell" : "cells", names_.size(),
-                                 show_literal({&layout_.delimiter, 1})));
+    return csv_error(
+        row.line,
+        fmt::format("the row has {} cells, but {} names {} (delimiter '{}'); correct one of them, or give {}",
+                    count, option("--columns"), names_.size(), show_literal({&layout_.delimiter, 1}),
+                    option("--delimiter")));
   return csv_error(
       row.line,
-      fmt::format("the row has {} {}, but the header in line {} has {} (delimiter '{}'); {}, or give "
-                  "{} or {}",
-                  count, count == 1 ? "cell" : "cells", layout_.header_line, names_.size(),
-                  show_literal({&layout_.delimiter, 1}),
-                  too_few ? "add the missing cells or remove the row"
-                          : "quote cells that hold the delimiter, name every column",
+      fmt::format("the row has {} cells, but the header in line {} has {} (delimiter '{}'); quote cells that "
+                  "hold the delimiter, name every column, or give {} or {}",
+                  count, layout_.header_line, names_.size(), show_literal({&layout_.delimiter, 1}),
                   remedy_text(remedy_code::header_line, options_.wording),
                   remedy_text(remedy_code::delimiter, options_.wording)));
 }
 
-// Whether a cell of a row with such a label is the sum of those above it, but for rounding. Other rows are added to the sums.
-bool csv_table::repeats_sum(const csv_row& row, bool has_label) {
-  constexpr double tolerance = 1e-4;
-  for (size_t i = 1; i < std::min(columns_.size(), row.cells.size()); ++i)
-    for (auto& [mark, sum, terms] : columns_[i].sums) {
-      const auto amount = rough_amount(row.cells[i].text, mark);
-      if (amount == 0) break;
-      if (!has_label) {
-        sum += amount;
-        ++terms;
-      } else if (terms > 1 && std::abs(amount - sum) <= tolerance * std::abs(sum)) {
-        return true;
-      }
-    }
-  return false;
+column_advice csv_table::advise() const {
+  std::vector<surveyed_column> surveyed;
+  columns_by_text with_null_words;
+  for (size_t i = 0; i < columns_.size(); ++i) {
+    for (const auto& word : columns_[i].null_words)
+      with_null_words[word].push_back(names_[i]);
+    if (auto form = columns_[i].survey.form()) surveyed.push_back({names_[i], std::move(*form)});
+  }
+  return advise_on_columns(std::move(surveyed), with_null_words, layout_.delimiter, options_);
 }
 
-result<bool> csv_table::skips_totals(const csv_row& row) {
-  const bool has_label = looks_like_totals(row);
-  // A full row without a sum may be data, as that of a firm named Total is.
-  const bool is_evident =
-      repeats_sum(row, has_label) || (has_label && names_.size() > 1 && has_empty_cells(row, names_.size()));
-  is_in_totals_ = is_evident || (has_label && !has_words_after_label(row, names_.size()));
-  if (!is_in_totals_) return false;
-  const auto policy = options_.totals.value_or(is_evident ? totals_policy::refuse : totals_policy::keep);
-  if (policy == totals_policy::refuse)
-    return csv_error(row.line, "this looks like a row of totals; "
-                                   + remedy_text(remedy_code::choose_totals, options_.wording));
-  if (policy == totals_policy::keep) return false;
-  if (!std::exchange(warned_of_totals_, true))
-    warnings_.push_back(fmt::format("line {} looks like a row of totals; such rows are skipped", row.line));
-  return true;
-}
-
-// Such a row may be data after all, so it becomes a record.
-void csv_table::warn_unless_data(const csv_row& row) {
-  const auto warn = [&](std::string_view kind, std::string_view remedy) {
-    warnings_.push_back(fmt::format("line {} looks like a {}, and is read as a record like the others{}",
-                                    row.line, kind,
-                                    options_.wording == remedy_wording::command ? remedy : ""));
-  };
-  const bool is_first = !has_records_ && row.line == layout_.header_line;
-  if (is_first && layout_.is_first_row_in_doubt)
-    warn("header", fmt::format("; --header-line {} skips it", row.line));
-  else if (!has_records_ && !names_[0].empty() && looks_like_units(row))
-    warn("row of units", "");
-  else if (!options_.totals && is_in_totals_ && !std::exchange(warned_of_totals_, true))
-    warn("row of totals", "; --totals skip leaves it out");
+result<void> csv_table::check_numbers() const {
+  if (auto refusal = advise().refusal) return error{ec::invalid_argument, std::move(*refusal)};
+  return {};
 }
 
 void csv_table::warn_of_columns() {
   if (options_.is_typed_later) return;
   std::vector<std::string> with_gaps;
-  std::vector<surveyed_column> surveyed;
-  columns_by_text with_null_words;
   for (size_t i = 0; i < columns_.size(); ++i) {
     auto& column = columns_[i];
-    for (const auto& word : column.null_words)
-      with_null_words[word].push_back(names_[i]);
-    if (auto form = column.survey.form())
-      surveyed.push_back({names_[i], std::move(*form)});
-    else if (column.has_empty_text && column.survey.has_words() && !options_.null_text
-             && !std::exchange(column.has_warned_of_gaps, true))
+    if (!column.survey.form() && column.has_empty_text && column.survey.has_words() && !options_.null_text
+        && !std::exchange(column.has_warned_of_gaps, true))
       with_gaps.push_back(names_[i]);
   }
   if (!with_gaps.empty())
@@ -321,7 +303,7 @@ void csv_table::warn_of_columns() {
         fmt::format("the empty cells in {} are stored as empty text, which coalesce and IS NULL "
                     "do not find; {}",
                     list_columns(with_gaps), remedy_text(remedy_code::store_gaps_as_null, options_.wording)));
-  auto advice = advise_on_columns(std::move(surveyed), with_null_words, layout_.delimiter, options_);
+  auto advice = advise().warnings;
   for (const auto& each : advice)
     if (std::ranges::count(advice_, each) == 0) warnings_.push_back(each);
   advice_ = std::move(advice);
@@ -343,11 +325,11 @@ result<void> csv_table::append_cell(std::string& out, size_t column, std::string
   // Without a decimal mark, even a plain 1.234 may have been misread.
   const auto survey_unless_converted = [&](bool is_converted) {
     if (!types.survey.is_ordinary()
-        && (!is_converted || (!options_.style.decimal_mark && is_plain_number(text))) && !is_in_totals_)
+        && (!is_converted || (!options_.style.decimal_mark && is_plain_number(text))))
       types.survey.add(text);
   };
   if (types.declared) {
-    const auto json = types.converter.convert(text, *types.declared, options_.style);
+    const auto json = types.converter.convert(text, *types.declared, options_.style, options_.wording);
     if (!json)
       return csv_error(line, fmt::format("{} in column {} {}", quote_cell(text), quote_cell(names_[column]),
                                          json.error().message));
@@ -364,7 +346,7 @@ result<void> csv_table::append_cell(std::string& out, size_t column, std::string
     out += *number;
   else
     append_json_string(out, text);
-  types.has_empty_text = types.has_empty_text || (text.empty() && !is_in_totals_);
+  types.has_empty_text = types.has_empty_text || text.empty();
   survey_unless_converted(is_number);
   constexpr size_t null_words_max = 64;
   if (types::is_null_word(text) && types.null_words.size() < null_words_max
@@ -380,28 +362,26 @@ result<void> csv_table::append_cell(std::string& out, size_t column, std::string
 }
 
 result<json_record> csv_table::to_record(const csv_row& row) {
-  bool names_index = !std::exchange(has_records_, true) && names_[0].empty() && !row.cells[0].blank()
-                     && std::find(names_.begin(), names_.end(), index_column_name) == names_.end();
-  if (names_index) {
-    names_[0] = index_column_name;
-    warnings_.push_back(fmt::format("the first column has no name; its field is \"{}\"", index_column_name));
-  }
+  PESSOA_CHECK(check_cell_count(row));
+  has_records_ = true;
+  record_line_ = row.line;
   json_record record;
-  std::string object = "{";
+  std::string object, unguarded;
+  object.reserve(record_bytes_);
+  object = '{';
   for (size_t i = 0; i < names_.size(); ++i) {
-    auto& cell = row.cells[i];
-    if (names_[i].empty()) {
-      if (cell.blank()) continue;
-      return csv_error(row.line,
-                       fmt::format("column {} holds {}, but has no name in line {}; name it, or give the "
-                                   "header's line with {}",
-                                   i + 1, pessoa::quoted(cell.text, 40), layout_.header_line,
-                                   remedy_text(remedy_code::header_line, options_.wording)));
+    std::string_view text;
+    if (i < row.cells.size())
+      text = padded_ && !row.cells[i].quoted ? trim_blanks(row.cells[i].text)
+                                             : std::string_view{row.cells[i].text};
+    if (names_[i].empty() && trim_blanks(text).empty()) continue;
+    invent_name(i);
+    if (!options_.has_exact_cells && text.find('\'') != std::string_view::npos) {
+      unguarded = without_guards(text);
+      text = unguarded;
     }
-    auto text = padded_ && !cell.quoted ? trim_blanks(cell.text) : std::string_view{cell.text};
     if (object.size() > 1) object.push_back(',');
-    append_json_string(object, names_[i]);
-    object.push_back(':');
+    object += columns_[i].json_name;
     if (options_.null_text && text == *options_.null_text) {
       object.append("null");
       continue;
@@ -410,6 +390,7 @@ result<json_record> csv_table::to_record(const csv_row& row) {
     if (key_column_ == i) record.key = text;
   }
   object.push_back('}');
+  record_bytes_ = object.size();
   record.value = std::move(object);
   record.has_string_key = record.key.has_value();
   return record;

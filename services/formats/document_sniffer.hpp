@@ -14,6 +14,7 @@ class document_sniffer {
 public:
   // Gives the kind at most once, for the first or the second line that is not blank.
   std::optional<document_kind> add_line(std::string_view line);
+  [[nodiscard]] bool is_decided() const { return is_decided_; }
 
 private:
   std::string first_line_;

@@ -5,6 +5,7 @@
 #include "schema/remedies.hpp"
 #include "schema/topic_config.hpp"
 #include "services/formats/csv_parser.hpp"
+#include "services/formats/input_option_table.hpp"
 #include "services/formats/record_format.hpp"
 
 #include <algorithm>
@@ -113,14 +114,21 @@ result<input_format> input_format::choose(const std::optional<input_format>& giv
   if (has_numbers && !(given && given->is(syntax::csv)))
     return error{ec::invalid_argument,
                  joined(text(remedy_code::numbers_need), ' ', text(remedy_code::format_csv))};
-  const bool has_style = options.style.decimal_mark || !options.style.currencies.empty();
-  if ((has_style || !options.declared.empty() || !options.column_names.empty() || options.totals)
-      && !(given && given->is(syntax::csv)))
-    return error{ec::invalid_argument,
-                 "--columns, --date-column, --decimal-mark, --currency and --totals need -f csv"};
-  if (has_style && !has_numbers)
-    return error{ec::invalid_argument,
-                 "--decimal-mark and --currency need --number-column NAME or --numbers"};
+  const auto option = [&](std::string_view flag) { return option_text(flag, options.wording); };
+  for (const auto& [flag, is_given] : std::initializer_list<std::pair<std::string_view, bool>>{
+           {"--columns", !options.column_names.empty()},
+           {"--date-column", !options.declared.empty()},
+           {"--decimal-mark", options.style.decimal_mark.has_value()},
+           {"--currency", !options.style.currencies.empty()},
+           {"--totals", options.totals.has_value()},
+           {"--exact-cells", options.has_exact_cells}})
+    if (is_given && !(given && given->is(syntax::csv)))
+      return error{ec::invalid_argument, joined(option(flag), " needs ", text(remedy_code::format_csv))};
+  if (!options.style.currencies.empty() && !has_numbers)
+    return error{ec::invalid_argument, joined(option("--currency"), " needs ", option("--number-column"),
+                                              " or ", option("--numbers"))};
+  if (options.has_no_header && options.column_names.empty())
+    return error{ec::invalid_argument, "a table without a header needs " + option("--columns")};
   if (!options.key_field) return given ? *given : parse("%v\\n");
   if (!given || given->is(syntax::json)) return parse("jsonl");
   if (given->is(syntax::text))

@@ -15,7 +15,7 @@ namespace pessoa::formats {
 // No batch can hold a longer record, so every format stops reading one at this size.
 inline constexpr size_t input_record_bytes_max = message_bytes_max + (1 << 20);
 
-// The handling of a row that looks like a row of totals.
+// The handling of a row that looks like totals or a note.
 enum class totals_policy : uint8_t { keep, skip, refuse };
 
 struct input_options {
@@ -28,7 +28,11 @@ struct input_options {
   number_style style = {};                    // of csv
   std::vector<std::string> column_names = {}; // of csv; then only `header_line` is a header, and is skipped
   std::optional<totals_policy> totals = {};   // of csv
-  bool is_typed_later = false;                // of csv: a schema will decide what an empty cell means
+  bool has_no_header = false; // of csv with `column_names`: the first row is a record, whatever it looks like
+  bool has_exact_cells = false;  // of csv: the apostrophes of an export stay
+  std::string encoding = {};     // empty: UTF-8, or the bytes as they are in a text format
+  bool is_checked_whole = false; // the caller writes nothing before it has read all of the input once
+  bool is_typed_later = false;   // of csv: a schema will decide what an empty cell means
   remedy_wording wording = remedy_wording::command;
 };
 

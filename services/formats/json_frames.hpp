@@ -24,6 +24,7 @@ public:
   // A lower bound for the size of the record whose end next() has not found yet. Escapes and base64 count as the
   // bytes that they stand for.
   [[nodiscard]] size_t pending_record_bytes() const;
+  [[nodiscard]] bool is_in_array() const { return in_array_; }
 
 private:
   frame take(std::string_view text, size_t end);

@@ -37,10 +37,14 @@ std::string_view take_json_value(std::string_view& rest) {
 }
 
 // simdjson declines long integers, and its buffers never shrink.
-bool is_ordinary_json(std::string_view text) {
+simdjson::dom::parser& short_text_parser() {
   constexpr size_t bytes_max = 256 << 10;
   thread_local simdjson::dom::parser parser{bytes_max};
-  return parser.parse(text.data(), text.size()).error() == simdjson::SUCCESS;
+  return parser;
+}
+
+bool is_ordinary_json(std::string_view text) {
+  return short_text_parser().parse(text.data(), text.size()).error() == simdjson::SUCCESS;
 }
 
 std::string describe_json_error(std::string_view text) {
@@ -91,6 +95,9 @@ std::vector<std::string_view> json_elements(std::string_view array) {
 std::string json_text(std::string_view value) {
   if (!value.starts_with('"')) return std::string{value};
   if (value.find('\\') == std::string_view::npos) return std::string{value.substr(1, value.size() - 2)};
+  if (std::string_view text;
+      short_text_parser().parse(value.data(), value.size()).get(text) == simdjson::SUCCESS)
+    return std::string{text};
   return std::move(json_io::parse<nlohmann::json>(value).get_ref<std::string&>());
 }
 

@@ -1,5 +1,6 @@
 #include "services/formats/record_input.hpp"
 
+#include "schema/base/text.hpp"
 #include "schema/remedies.hpp"
 #include "schema/topic_config.hpp"
 
@@ -42,7 +43,9 @@ std::string_view show(record_input::line_end end) {
 
 record_input::record_input(input_format format, byte_source& source, input_options options)
     : format_(std::move(format)),
-      utf8_(format_.is(syntax::text) ? std::nullopt : std::optional<utf8_source>{source}),
+      utf8_(format_.is(syntax::text) && options.encoding.empty()
+                ? std::nullopt
+                : std::optional<utf8_source>{std::in_place, source, options.encoding}),
       source_(utf8_ ? static_cast<byte_source&>(*utf8_) : source), options_(std::move(options)),
       record_bytes_max_(format_.is(syntax::json) ? json_text_bytes_max : input_record_bytes_max),
       buffer_(new char[read_bytes]), capacity_(read_bytes) {
@@ -276,15 +279,45 @@ result<std::optional<input_record>> record_input::next_in_order() {
   return std::optional{std::move(out)};
 }
 
+result<json_record> record_input::parse_json(std::string_view text) const {
+  return format_.is(syntax::json) ? parse_json_record(text, options_.wording)
+                                  : parse_json_value(text, options_.key_field, options_.wording);
+}
+
+// Most inputs have one object on each line, whose end is found without a look at its bytes. None if the next line is
+// incomplete or anything else.
+std::optional<json_record> record_input::take_json_line() {
+  auto text = unread_text();
+  text.remove_prefix(std::min(text.find_first_not_of("\r\n"), text.size()));
+  const auto line_bytes = text.find('\n');
+  if (line_bytes == std::string_view::npos) {
+    has_json_lines_ = text.size() < read_bytes / 16 || count_ == 0;
+    return std::nullopt;
+  }
+  const auto line = text.substr(0, line_bytes);
+  // A parser takes a NUL for the end of its text.
+  if (line.starts_with('{') && line.find('\0') == std::string_view::npos)
+    if (auto parsed = parse_json(line)) {
+      begin_ = end_ - text.size() + line_bytes;
+      return std::move(*parsed);
+    }
+  has_json_lines_ = false;
+  return std::nullopt;
+}
+
 result<std::optional<json_record>> record_input::next_json() {
+  if (has_json_lines_ && !frames_.is_in_array())
+    if (auto record = take_json_line()) return record;
   PESSOA_TRY(auto text, next_json_text());
   if (!text) return std::optional<json_record>{};
-  auto parsed = format_.is(syntax::json) ? parse_json_record(*text, options_.wording)
-                                         : parse_json_value(*text, options_.key_field, options_.wording);
+  auto parsed = parse_json(*text);
   if (parsed) return std::optional{std::move(*parsed)};
-  if (count_ > 0 || text->find('{') == 0) return refused(parsed.error().message);
-  if (auto binary = describe_binary_file(*text, options_.wording); !binary.empty())
+  if (auto binary = describe_binary_file(*text, options_.wording); count_ == 0 && !binary.empty())
     return error{ec::invalid_argument, std::move(binary)};
+  if (!is_utf8(*text) || (count_ == 0 && text->find('\0') < 2))
+    return refused("it is not UTF-8; " + suggest_encoding(*text, options_.wording)
+                   + (format_.is(syntax::json) ? R"(; binary data is written as {"base64":"..."})" : ""));
+  if (count_ > 0 || text->starts_with('{')) return refused(parsed.error().message);
   bool like_table = text->find('{') == std::string_view::npos && find_usual_delimiter(*text);
   return refused(
       parsed.error().message

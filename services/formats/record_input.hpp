@@ -58,6 +58,8 @@ public:
   [[nodiscard]] bool keeps_unusual_bytes() const {
     return !kept_mark_.empty() || kept_line_end_.is != line_end::as_told;
   }
+  // The text that has arrived behind the last record. Requires: a text format.
+  [[nodiscard]] std::string_view unread_text() const { return {buffer_.get() + begin_, end_ - begin_}; }
   // The end of a record. Requires: a text format.
   [[nodiscard]] std::string_view told_end() const { return format_.fields_.back().end; }
 
@@ -70,13 +72,15 @@ private:
   result<input_record> split(std::string_view frame);
   result<std::optional<input_record>> next_in_order();
   result<void> assign(input_record& out, char verb, std::string_view text);
+  [[nodiscard]] result<json_record> parse_json(std::string_view text) const;
+  std::optional<json_record> take_json_line();
   result<std::optional<json_record>> next_json();
   result<std::optional<input_record>> next_owned();
   [[nodiscard]] error too_large() const;
   [[nodiscard]] error refused(std::string why) const;
 
   input_format format_;
-  std::optional<utf8_source> utf8_; // of JSON and CSV
+  std::optional<utf8_source> utf8_; // of JSON, CSV, and text in a given encoding
   byte_source& source_;
   input_options options_;
   size_t record_bytes_max_;
@@ -89,6 +93,7 @@ private:
   std::string_view kept_mark_;
   unexpected_end kept_line_end_;
   json_frames frames_;
+  bool has_json_lines_ = true; // as far as is known
   std::optional<csv_input> csv_;
   json_record json_; // owns the bytes of the last record from JSON or CSV
 };

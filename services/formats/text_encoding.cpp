@@ -1,6 +1,7 @@
 #include "services/formats/text_encoding.hpp"
 
 #include "schema/remedies.hpp"
+#include "services/formats/input_option_table.hpp"
 
 #include <algorithm>
 #include <cstring>
@@ -22,26 +23,26 @@ std::string describe_binary_file(std::string_view front, remedy_wording wording)
   return {};
 }
 
+std::string suggest_encoding(std::string_view text, remedy_wording wording) {
+  const auto option = [wording](std::string_view name) { return option_text("--encoding", wording, name); };
+  if (text.find('\0') != std::string_view::npos)
+    return "for UTF-16 without a byte-order mark, give " + option("UTF-16LE") + " or " + option("UTF-16BE");
+  return "give its encoding, such as " + option("windows-1252") + " for Excel's plain CSV";
+}
+
 bool utf8_source::ready_within(std::chrono::milliseconds timeout) {
-  bool buffered = taken_ < ready_.size() || (encoding_ == text_encoding::utf8 && !raw_.empty());
-  return buffered || damage_ || from_.ready_within(timeout);
+  return taken_ < ready_.size() || damage_ || has_ended_ || from_.ready_within(timeout);
 }
 
 result<size_t> utf8_source::read(char* into, size_t size) {
-  if (!encoding_) PESSOA_CHECK(find_out());
+  if (!has_begun_) PESSOA_CHECK(read_mark());
   while (taken_ == ready_.size()) {
+    if (damage_) return *damage_;
+    if (has_ended_) return size_t{0};
+    if (!decoder_) return from_.read(into, size);
     ready_.clear();
     taken_ = 0;
-    if (encoding_ == text_encoding::utf8) {
-      if (raw_.empty()) return from_.read(into, size); // nothing is left of the first look
-      ready_.swap(raw_);
-      continue;
-    }
-    if (damage_) return *damage_;
-    PESSOA_TRY(bool more, fill());
-    if (!more && raw_.empty()) return size_t{0};
-    if (!more)
-      return error{ec::invalid_argument, "the input is UTF-16 and damaged: it ends within a character"};
+    PESSOA_CHECK(fill());
     convert();
   }
   auto count = std::min(size, ready_.size() - taken_);
@@ -50,26 +51,32 @@ result<size_t> utf8_source::read(char* into, size_t size) {
   return count;
 }
 
-result<bool> utf8_source::fill() {
+result<void> utf8_source::fill() {
   auto before = raw_.size();
   raw_.resize(before + piece_bytes);
   auto got = from_.read(raw_.data() + before, piece_bytes);
   raw_.resize(before + (got ? *got : 0));
   if (!got) return got.error();
-  return *got > 0;
+  has_ended_ = *got == 0;
+  return {};
 }
 
-result<void> utf8_source::find_out() {
-  for (bool more = true; more && raw_.size() < 4;) {
-    PESSOA_TRY(more, fill());
+result<void> utf8_source::read_mark() {
+  while (!has_ended_ && raw_.size() < 4)
+    PESSOA_CHECK(fill());
+  has_begun_ = true;
+  const auto mark = marked_encoding(raw_);
+  if (mark == "UTF-8" || (mark.empty() && encoding_.empty())) {
+    ready_ = std::exchange(raw_, {}).substr(mark.empty() ? 0 : 3);
+    return {};
   }
-  PESSOA_TRY(encoding_, take_encoding(raw_));
-  if (encoding_ != text_encoding::utf8) convert();
+  PESSOA_TRY(decoder_, text_decoder::open(mark.empty() ? encoding_ : std::string{mark}));
+  convert();
   return {};
 }
 
 void utf8_source::convert() {
-  if (const auto taken = take_utf16(raw_, *encoding_, ready_); !taken) damage_ = taken.error();
+  if (const auto taken = decoder_->take(raw_, ready_, has_ended_); !taken) damage_ = taken.error();
 }
 
 } // namespace pessoa::formats

@@ -60,7 +60,7 @@ void add_encode_options(program::command app, encode_options& options) {
   app.add_flag_with_value("--encode-keys", take_subject(options.keys),
                           "Write keys by the newest schema of TOPIC-key, or of --encode-keys=SUBJECT");
   app.add_flag("--literal-times", options.has_literal_times,
-               "Encode a number as a time in the schema's unit, even if it looks like one in another");
+               "Take a number as a time in the expected unit, even if it looks like one in another");
 }
 
 client::result<topic_encoders> make_encoders(const encode_options& options, registry::schema_source& source,

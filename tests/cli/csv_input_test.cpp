@@ -83,8 +83,8 @@ TEST_CASE("csv: commas in the cells of a table with semicolons are data", "[cli]
 
 TEST_CASE("csv: the key is the cell of the key column, and the null text makes nulls", "[cli][csv]") {
   auto outcome = read_csv("id,name\n007,ana\n,\"\"\n-,-\n,bo\n", {.null_text = "-", .key_field = "id"});
-  CHECK(outcome.keys == std::vector<std::optional<std::string>>{"007", std::nullopt, ""});
-  CHECK(outcome.values.at(1) == R"({"id":null,"name":null})");
+  CHECK(outcome.keys == std::vector<std::optional<std::string>>{"007", "", std::nullopt, ""});
+  CHECK(outcome.values.at(2) == R"({"id":null,"name":null})");
   CHECK_THAT(read_csv("id,name\n1,ana\n", {.key_field = "nmae"}).error, Contains("did you mean 'name'?"));
 }
 
@@ -100,11 +100,8 @@ TEST_CASE("csv: one column, an index column and a repeated header are read with 
   CHECK_THAT(joined.warnings, Contains("line 3 repeats the header"));
 }
 
-TEST_CASE("csv: a row of units becomes a record with a warning, and a label without numbers is data",
-          "[cli][csv]") {
-  auto outcome = read_csv("item,note,mass\n,,kg\ntotal,a brand,2\n");
-  CHECK(outcome.values.size() == 2);
-  CHECK_THAT(outcome.warnings, Contains("line 2 looks like a row of units") && !Contains("line 3"));
+TEST_CASE("csv: a label beside other words is data", "[cli][csv]") {
+  CHECK(csv_values("item,note,mass\ntotal,a brand,2\n").size() == 1);
   CHECK(csv_values("word\nsum\ntotal\n").size() == 2);
 }
 
@@ -112,10 +109,10 @@ TEST_CASE("csv: an ambiguous or broken table gives its line and cause, and no re
   auto [text, line, cause] = GENERATE(table<std::string, std::string, std::string>({
       {"name;price, net\nx;1,5\n", "line 1:", "--delimiter ';'"},
       {"id,name,id\n1,ana,2\n", "line 1:", "columns 1 and 3 are both named 'id'"},
-      {"id,name\n1,\"a\r\nb\"\n2\n3,cy\n", "line 4:", "has 1 cell, but the header in line 1 has 2"},
+      {"id,name\n1,\"a\r\nb\"\nc\n3,cy\n", "line 4:", "a note or a broken row"},
       {"id,price\n1,2\n2,1,5\n", "line 3:", "has 3 cells"},
       {"id;name\n1;Reis, R\n2;Campos, A\n3;Soares, B;x\n", "line 4:", "delimiter ';'"},
-      {"id,,name\n1,x,ana\n", "line 2:", "column 2 holds 'x', but has no name"},
+      {"item,note,mass\n,,kg\ntea,green,2\n", "line 1:", "--header-line 2 --columns item,note,mass"},
       {"1,ana\n2,bo\n", "line 1:", "looks like data"},
       {"price\n1,5\n2,5\n", "line 2:", "looks like data"},
       {"name\nana\nReis, R\n", "line 3:", "only this row"},
@@ -123,13 +120,13 @@ TEST_CASE("csv: an ambiguous or broken table gives its line and cause, and no re
       {"id,name\n1,ana\n2,\"bo\n3,cy\n", "line 3:", "no closing quote"},
       {"\"id\";\"name\n1;ana\n", "line 1:", "no closing quote"},
       {"id,name\n1,\"a \\\"b\\\"\"\n", "line 2:", "follows the closing quote"},
-      {"id,name\n1,ana\n2,caf\xe9\n", "line 3:", "iconv -f WINDOWS-1252"},
-      {"id,name\n1,\xcc\xe8\xf0\n", "line 2:", "iconv -l"},
+      {"id,name\n1,ana\n2,caf\xe9\n", "line 3:", "--encoding windows-1252"},
+      {"id,name\n1,\xcc\xe8\xf0\n", "line 2:", "give its encoding"},
       {"item,note,mass\ntea,green,2\nTotal:,,2\n", "line 3:", "--totals keep"},
       {"id,name\n1,a\0b\n"s, "line 2:", "NUL"},
       {"\xff\xfe"
        "a\0\n\0b\0\n\0\0\xdc"s,
-       "line 3:", "UTF-16 and damaged"},
+       "line 3:", "not UTF-16, or is damaged"},
       {"PK\x03\x04\x14\0"s, "", ".xlsx"},
       {"[\n {\"id\":1,\"name\":\"ana\"}]\n", "", "-f jsonl"},
   }));
@@ -158,7 +155,7 @@ TEST_CASE("csv: rows after the sample are streamed, and an error there names its
   std::string text = "id,name\r\n";
   for (int i = 0; i < 100'000; ++i)
     text += std::to_string(i) + ",\"a\r\nb\"\r\n";
-  text_source source{text + "short\r\n", 4099};
+  text_source source{text + "1,2,3\r\n", 4099};
   auto outcome = read_input("csv", source);
   REQUIRE(outcome.values.size() == 100'000);
   CHECK(outcome.values.back() == R"({"id":"99999","name":"a\r\nb"})");

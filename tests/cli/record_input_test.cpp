@@ -142,25 +142,25 @@ std::string wide(std::u16string_view text, bool big) {
 
 } // namespace
 
-TEST_CASE("input: JSON comes in UTF-8 and UTF-16, with a mark and without", "[cli][input]") {
+TEST_CASE("input: JSON comes in the encoding of its mark", "[cli][input]") {
   auto piece = GENERATE(size_t{1}, size_t{2}, size_t{3}, size_t{1000});
   std::u16string_view text = u"{\"value\":\"\u00e9\xd83d\xde00\"}\r\n{\"value\":\"b\"}";
   std::vector<seen> expected{value("\xc3\xa9\xf0\x9f\x98\x80"), value("b")};
   for (bool big : {false, true}) {
-    CHECK(read_all("json", wide(text, big), piece) == expected);
+    CHECK_THAT(*read_all("json", wide(text, big), piece).back().value, Contains("--encoding UTF-16"));
     CHECK(read_all("json", wide(u"\ufeff" + std::u16string{text}, big), piece) == expected);
   }
   CHECK(read_all("json", "\xef\xbb\xbf{\"value\":\"b\"}", piece) == std::vector{value("b")});
   CHECK_THAT(*read_all("json", wide(u"\ufeff{\"value\":\"\xd83d\"}", false), piece).back().value,
              Contains("UTF-16"));
   const auto before_damage =
-      read_all("json", wide(u"{\"value\":\"\ud7ff\"}\n\xdc00{\"value\":\"c\"}\n", true), piece);
+      read_all("json", wide(u"\ufeff{\"value\":\"\ud7ff\"}\n\xdc00{\"value\":\"c\"}\n", true), piece);
   REQUIRE(before_damage.size() == 2);
   CHECK(before_damage[0] == value("\xed\x9f\xbf"));
-  CHECK_THAT(*before_damage[1].value, Contains("UTF-16 and damaged"));
+  CHECK_THAT(*before_damage[1].value, Contains("not UTF-16, or is damaged"));
   CHECK_THAT(*read_all("json", wide(u"\ufeff{}", false) + "x", piece).back().value,
              Contains("within a character") || Contains("no \"value\""));
-  CHECK_THAT(*read_all("json", std::string{"\xff\xfe\0\0{\0\0\0", 8}, piece).back().value,
+  CHECK_THAT(*read_all("json", std::string{"\xff\xfe\0\0{\0\0", 7}, piece).back().value,
              Contains("UTF-32"));
 }
 

@@ -72,9 +72,12 @@ class Api(ConsoleWorld):
         self.refused(self.api.request("POST", "topics/orders/records", b'{"value":"a"}\n{"vlaue":"b"}'), 400, "record 2.*vlaue")
         self.refused(self.api.request("POST", "topics/orders/records", b""), 400, "no record")
         self.refused(self.api.request("POST", "topics/ordrs/records", {"value": "a"}), 404, "ordrs")
+        self.refused(self.api.request("POST", "topics/orders/records", [{"value": "a"}, {"value": "x" * (2 << 20)}]), 413, "record 2")
         self.assertEqual(self.values(""), [])
-        mixed = self.api.request("POST", "topics/orders/records", [{"value": "x" * (2 << 20)}, {"value": "b", "partition": 0}])
-        self.assertEqual((mixed.status, mixed.json()["records"]), (413, [{"error": "message_too_large"}, {"partition": 0, "offset": 0}]))
+        self.ok("topic", "create", "strict", "-p", "2", "-c", "message.timestamp.after.max.ms=60000")
+        mixed = self.api.request("POST", "topics/strict/records",
+                                 [{"value": "a", "partition": 1, "timestamp": 4_000_000_000_000}, {"value": "b", "partition": 0}])
+        self.assertEqual((mixed.status, mixed.json()["records"]), (400, [{"error": "invalid_timestamp"}, {"partition": 0, "offset": 0}]))
 
     def test_offsets_and_filters_choose_records(self):
         self.produce_numbers(30)

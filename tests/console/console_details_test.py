@@ -82,12 +82,12 @@ class Details(ConsoleWorld):
         self.browser.dialog_closes()
         self.import_file("table.csv", "Orders of May\n\nid;amount\n8;1.50\n9;2\n", keyField="id")
         self.browser.find("[name=numbers]").click()
-        self.browser.see("-f csv --key-field id --numbers table.csv", "dialog")
+        self.browser.see("-f csv --key-field id --numbers --atomic table.csv", "dialog")
         self.browser.click("Import")
         self.browser.see("'Orders of May') is skipped; the header line chooses", "dialog .notice.warn")
         self.assertEqual([(each["key"], each["value"]) for each in self.api.get("topics/orders/records")["records"]],
                          [("7", '{"id":7,"shop":"a"}'), ("8", '{"id":8,"amount":1.50}'), ("9", '{"id":9,"amount":2}')])
-        for query, body in (("format=csv", b"a,b\n1\n2,3\n"), ("format=csv", b'{"a":1}\n'), ("format=csv&keyField=c", b"a,b\n1,2\n"),
+        for query, body in (("format=csv", b"a,b\n1,2\n2,3,4\n"), ("format=csv", b'{"a":1}\n'), ("format=csv&keyField=c", b"a,b\n1,2\n"),
                             ("delimiter=,", b"{}"), ("numbers=true", b"{}"), ("format=json", b"a,b\n1,2\n"),
                             ("totals=keep", b"{}"), ("format=csv", b"a,b\nx,2\ny,3\nTotal,5\n")):
             self.refused(self.api.request("POST", "topics/orders/records?" + query, body), 400, "^(?!.*( -f |--[a-z]))")

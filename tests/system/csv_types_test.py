@@ -48,7 +48,11 @@ class DatesAndAmounts(Loads):
     def check_advice(self, *cases):
         for cells, expected in cases:
             with self.subTest(cells):
-                ended, rows = self.load(one_column(cells))
+                if "the decimal mark is a point" in expected:
+                    ended = self.refuses("fractions or thousands", one_column(cells))
+                    rows = self.load(one_column(cells), "--decimal-mark", "point")[1]
+                else:
+                    ended, rows = self.load(one_column(cells))
                 self.assertEqual([row["x"] for row in rows], cells)
                 converted = {}
                 for condition, flags in printed_flags(ended).items():
@@ -160,10 +164,11 @@ class DatesAndAmounts(Loads):
         for flags, pattern in (("--date-column x", "NAME=FORMAT"), ("--date-column x=%d.%m.%Y", "unknown field"),
                                ("--date-column 'x=dd.mm.yyyy hh:mm'", "minutes are MI"), ("--date-column x=DD.MM", "a year"),
                                ("--date-column 'x=DD.MM.YYYY HH:MI'", "HH24"), ("--decimal-mark ';'", "point or comma"),
-                               ("--decimal-mark ,", "need --number-column"), ("--numbers --currency -", "not a currency"),
+                               ("--currency EUR", "needs --number-column"), ("--numbers --currency -", "not a currency"),
+                               ("--header-line 0", "needs --columns"), ("--encoding utf-8//IGNORE", "unknown"),
                                ("--columns a,a", "two columns"), ("--totals drop", "keep, skip, refuse")):
             self.fails(2, pattern, "produce", "t", "-f", "csv", *shlex.split(flags))
-        self.fails(2, "need -f csv", "produce", "t", "--columns", "a,b")
+        self.fails(2, "needs -f csv", "produce", "t", "--columns", "a,b")
 
     def test_empty_cells_among_text_are_named_with_the_flag_for_null(self):
         table = b"amount,region\n1,north\n,\n3,\n"
@@ -176,10 +181,7 @@ class Headers(Loads):
     ROWS = [{"name": "ana", "city, land": "Porto"}, {"name": "bo", "city, land": "Lund"}]
     NAMES = ("--columns", 'name,"city, land"')
 
-    def test_a_table_of_text_names_its_header_and_both_remedies_work(self):
-        self.assertRegex(self.load(b"ana;Porto\nbo;Lund\n")[0].err.decode(),
-                         r"line 1 is taken as the header \('ana', 'Porto'\).*--columns.*--header-line 1")
-        self.assertEqual(warnings(self.load(b"name;city, land\nana;Porto\nbo;Lund\n", "--header-line", "1")[0]), [])
+    def test_columns_names_a_table_of_text(self):
         ended, rows = self.load(b"ana;Porto\nbo;Lund\n", *self.NAMES)
         self.assertEqual((warnings(ended), rows), ([], self.ROWS))
 
@@ -190,10 +192,11 @@ class Headers(Loads):
         self.refuses("line 1: the row has 3 cells, but --columns names 4", table, "--columns", "a,b,c,d", "--delimiter", "tab")
         self.refuses("--delimiter ';'", b"1,5;2\n", "--columns", "a,b")
 
-    def test_a_header_beside_columns_is_skipped_or_pointed_out(self):
+    def test_a_header_beside_columns_is_skipped_or_asked_about(self):
         self.assertEqual(self.load(b"NAME;City, Land\nana;Porto\nbo;Lund\n", *self.NAMES)[1], self.ROWS)
         table = b"no,price\n1,5\n"
-        self.assertIn(b"line 1 looks like a header", self.load(table, "--columns", "id,x")[0].err)
+        self.refuses("--header-line 1 to skip it, or --header-line 0", table, "--columns", "id,x")
+        self.assertEqual(self.cells(table, "--columns", "id,x", "--header-line", "0"), ["price", "5"])
         self.assertEqual(self.cells(table, "--columns", "id,x", "--header-line", "1"), ["5"])
 
     def test_a_row_of_totals_stops_a_load_until_the_user_chooses(self):
@@ -207,12 +210,11 @@ class Headers(Loads):
         self.assertEqual(self.cells(table, *flags, "--totals", "skip"), [("1234.00",), ("5.00",)])
         self.refuses("line 4: .*row of totals", table, *flags)
 
-    def test_a_full_row_is_one_of_totals_only_if_it_has_a_sum(self):
+    def test_a_full_row_is_one_of_totals_if_it_has_a_sum_or_only_figures(self):
         for table in (b"item,qty,cur\na,2,EUR\nb,3,EUR\nTotal,5,EUR\n", "a;x\nb;1.000,5 €\nc;-2 €\nSumme;998,50 €\n".encode()):
             self.refuses("line 4: .*row of totals", table)
-        for table in (b"company,revenue\nShell,380\nBP,210\nTotal,237\n", b"word,count\nthe,100\nsum,7\ntotal,3\n",
-                      b"station,date,ticket\nShell,2026-01-01,A17\nBP,2026-01-01,A5\nTotal,2026-01-02,B22\n"):
-            self.assertEqual(len(self.load(table)[1]), 3)
+        self.refuses("line 4: .*row of totals", b"company,revenue\nShell,380\nBP,210\nTotal,237\n")
+        self.assertEqual(len(self.load(b"company,land,revenue\nShell,UK,380\nBP,UK,210\nTotal,France,237\n")[1]), 3)
 
     def test_flags_find_a_column_in_another_case_unless_two_fit(self):
         ended = self.ok("produce", "t", "-f", "csv", "--report", "%k %v", "--key-field", "id", "--number-column", "größe",
@@ -224,14 +226,13 @@ class Headers(Loads):
 
 
 class OtherInput(Loads):
-    def test_a_table_or_a_document_in_a_pipe_gets_the_warning_of_a_file(self):
+    def test_a_table_or_a_document_in_a_pipe_needs_its_format(self):
         for content, remedy, count in ((b'{\n  "id": 1\n}\n', "jsonl", 1), (b'[{"id":1},{"id":2}]', "jsonl", 2),
                                        (b"\xef\xbb\xbfid;name\r\n1;ana\r\n", "csv", 1)):
-            ended = self.ok("produce", "t", "--report", "%o", stdin=content)
-            self.assertRegex(ended.err.decode(), f"each line of standard input is stored as it is.*-f {remedy} ")
-            self.assertEqual(len(ended.out.splitlines()), len(content.splitlines()))
+            self.fails(1, f"(?s)this looks like.*-f {remedy} .*no record was written", "produce", "t", stdin=content)
             self.assertEqual(len(self.ok("produce", "t", "-f", remedy, "--report", "%o", stdin=content).out.splitlines()), count)
-            self.assertNotIn(b"each line", self.ok("produce", "t", "-f", "%v\\n", stdin=content).err)
+            ended = self.ok("produce", "t", "-f", "%v\\n", "--report", "%o", stdin=content)
+            self.assertEqual(len(ended.out.splitlines()), len(content.splitlines()))
         for lines in (b'{"a":1,"b":2}\n{"a":3,"b":4}\n', b"hello, world\ngoodbye, world\n", b"[INFO] a,b\n[WARN] c,d\n", b"1,2\n3,4\n"):
             self.assertEqual(warnings(self.ok("produce", "t", stdin=lines)), [])
 

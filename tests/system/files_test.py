@@ -80,15 +80,14 @@ class Files(World):
 
     def test_a_table_that_cannot_be_read_names_the_cause_and_writes_nothing(self):
         saved = {
-            "line 2: .*windows-1252.*iconv": table().encode("cp1252"),
+            "line 2: .*--encoding windows-1252": table().encode("cp1252"),
             "line 1: columns 2 and 4 are both named 'customer'": table([HEADER[:3] + ["customer"], *ROWS]),
-            "line 6: the row has 2 cells": table([HEADER, *ROWS, ["Rest", "3"]]),
+            "line 6: .*a note or a broken row": table([HEADER, *ROWS, ["Rest", "3"]]),
             "line 6: .*no closing quote": table() + '4,cy,1,"cut',
             "line 1: '007' looks like data.*--header-line": table(ROWS),
             "line 1: .*--delimiter ';'": "name;price, net\nx;1,5\n",
             r"\.xlsx.*save the sheet as CSV": workbook(),
             "gzip.*zcat": gzip.compress(table().encode()),
-            "UTF-32.*iconv": table().encode("utf-32"),
             "JSON, not CSV": "\n".join(OBJECTS),
         }
         for cause, content in saved.items():
@@ -109,7 +108,7 @@ class Files(World):
 
     def test_after_a_late_error_skip_continues_without_loss_or_duplicates(self):
         rows = [[str(i), "x" * 1000] for i in range(2000)]
-        broken = table([["id", "text"], *rows[:1500], ["1500"], *rows[1501:]])
+        broken = table([["id", "text"], *rows[:1500], ["1500", "a", "b"], *rows[1501:]])
         self.fails(1, "(?s)line 1502: .*--skip 1500 ", "produce", "t", "-f", "csv", "--key-field", "id", stdin=broken.encode())
         large = table([["id", "text"], *rows[:1700], ["1700", "x" * (2 << 20)], *rows[1701:]])
         resume = ("produce", "t", "-f", "csv", "--key-field", "id", "--skip")
@@ -160,11 +159,11 @@ class Files(World):
         self.assertEqual([(r["key"], r["value"], r["headers"], r["timestamp"]) for r in self.new_records()],
                          [("42", '{"id": 1.10}', [{"key": "source", "value": "web"}], 1577836800000)])
 
-    def test_a_timestamp_in_seconds_is_kept_and_warned_of_once(self):
+    def test_a_timestamp_in_seconds_is_refused_unless_it_is_meant(self):
         self.ok("topic", "alter", "t", "-c", "retention.ms=-1")
         for form, line in {"json": b'{"value":"x","timestamp":1798222000}\n', "%d %v\\n": b"1798222000 x\n"}.items():
-            ended = self.ok("produce", "t", "-f", form, stdin=line * 2)
-            self.assertEqual(ended.err.count(b"looks like seconds"), 1, ended)
+            self.fails(1, "looks like seconds.*--literal-times", "produce", "t", "-f", form, stdin=line * 2)
+            self.ok("produce", "t", "-f", form, "--literal-times", stdin=line * 2)
             self.assertEqual([r["timestamp"] for r in self.new_records()], [1798222000] * 2)
 
 

@@ -50,7 +50,7 @@ class Export(OneNode):
         self.load("t", as_lines(objects), "-f", "jsonl")
         exported = self.ok("consume", "t", "-e", "-f", "csv", "--exact-cells").out
         self.assertEqual(table_of(exported), [list(objects[0])] + [list(each.values()) for each in objects])
-        self.load("copy", exported, "-f", "csv")
+        self.load("copy", exported, "-f", "csv", "--exact-cells", "--totals", "keep")
         self.assertEqual(self.values("copy"), objects)
 
     def test_no_cell_is_a_formula_with_any_delimiter(self):
@@ -160,10 +160,10 @@ class Load(OneNode):
         self.assertEqual((partitions(60, "-k", "key"), partitions(60, "-p", "1")), ([60], [60]))
         self.assertGreater(partitions(200_000)[0], 40_000)
 
-    def test_a_table_or_document_without_its_format_gets_a_warning(self):
-        for name, advice in ("orders.CSV", b"-f csv"), ("orders.json", b"-f jsonl"):
+    def test_a_table_or_document_without_its_format_is_refused(self):
+        for name, advice in ("orders.CSV", "-f csv"), ("orders.json", "-f jsonl"):
             Path(self.path(name)).write_text("a,b\n")
-            self.assertIn(advice, self.load("t", b"", self.path(name)).err)
+            self.fails(1, advice, "produce", "t", "--create", self.path(name))
             self.assertNotIn(b"warning", self.load("t", b"", self.path(name), "-f", "%v\\n").err)
 
 

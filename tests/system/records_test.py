@@ -2,6 +2,8 @@
 import base64
 import json
 import os
+import re
+import shlex
 import signal
 import subprocess
 import threading
@@ -27,7 +29,7 @@ class Records(World):
         text = b"\n".join(lines)
         with open(self.path("input"), "wb") as file:
             file.write(text)
-        done = self.ok("produce", "t", "--output", "json", self.path("input"))
+        done = self.ok("produce", "t", "-f", "%v\\n", "--output", "json", self.path("input"))
         told = done.json()
         self.assertEqual(set(told), {"records", "acknowledged", "bytes", "seconds", "error", "errorReason"})
         self.assertEqual((told["records"], told["acknowledged"], told["error"]), (len(lines), len(lines), None))
@@ -122,14 +124,14 @@ class Records(World):
             self.ok("produce", name, "-f", "json", self.path(name))
             read = map(json.loads, self.ok("consume", name, "-e", "-f", "json").out.splitlines())
             self.assertEqual([(r["key"], r["value"]) for r in read], [(r.get("key"), r["value"]) for r in records], name)
-        self.fails(1, "(?s)record 1.*windows-1252.*iconv", "produce", "t", "-f", "json", stdin='{"value":"caf\u00e9"}'.encode("latin-1"))
-        self.fails(1, "UTF-32.*iconv", "produce", "t", "-f", "json", stdin='{"value":"x"}'.encode("utf-32"))
+        self.fails(1, "(?s)record 1.*--encoding windows-1252", "produce", "t", "-f", "json", stdin='{"value":"caf\u00e9"}'.encode("latin-1"))
+        self.fails(1, "--encoding UTF-16LE", "produce", "t", "-f", "json", stdin='{"value":"x"}'.encode("utf-16-le"))
         self.fails(1, "no end", "produce", "t", "-f", "json", stdin=b'[{"value":"x"},')
-        told = self.ok("produce", "t", stdin="text\n".encode("utf-16"))
-        self.assertIn(b"UTF-16", told.err)
         self.assertEqual(self.ok("produce", "t", stdin=b"text\n").err.count(b"warning"), 0)
-        self.assertIn(rb"'%v\r\n'", self.ok("produce", "t", stdin=b"a\r\nb\r\n").err)
-        self.assertIn(rb"'%v\r'", self.ok("produce", "t", stdin=b"a\rb\r").err)
+        for text, flags in (("a\nb\n".encode("utf-16"), "--encoding UTF-16"), ("a\nb\n".encode("utf-8-sig"), "--encoding UTF-8"),
+                            (b"a\r\nb\r\n", r"-f '%v\r\n'"), (b"a\rb\r", r"-f '%v\r'")):
+            self.fails(1, re.escape(flags), "produce", "t", stdin=text)
+            self.assertEqual(self.ok("produce", "t", "--report", "%v", *shlex.split(flags), stdin=text).out, b"a\nb\n")
 
     def test_text_as_people_save_it_gives_the_same_records_or_is_told(self):
         lines = [f"{i:03} caf\u00e9" for i in range(20)]

@@ -84,6 +84,7 @@ pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
     records/periodic_request.cpp
     records/produce.cpp
     records/produce_topic.cpp
+    records/line_doubts.cpp
     records/load_description.cpp
     records/transaction_watch.cpp
     recover.cpp
@@ -122,7 +123,7 @@ pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
     schema/schema_trust.cpp
     status.cpp
     top.cpp
-  LINK pessoa_cli_apply pessoa_backup pessoa_mirror pessoa_reports pessoa_schemas pessoa_dev pessoa_kubernetes
+  LINK pessoa_cli_apply pessoa_backup pessoa_mirror pessoa_reports pessoa_load pessoa_schemas pessoa_dev pessoa_kubernetes
        pessoa_status pessoa_client_worker pessoa_connect_status pessoa_node)
 
 add_executable(pessoa main.cpp)

@@ -48,7 +48,7 @@ pessoa_library(pessoa_console_api PRECOMPILED pessoa_cli_headers
     api/topic_routes.cpp
     api/usage_routes.cpp
     api/status_routes.cpp
-  LINK pessoa_console_http pessoa_console_pages pessoa_query pessoa_schemas pessoa_reports_streams pessoa_status pessoa_connect_status pessoa_registry)
+  LINK pessoa_console_http pessoa_console_pages pessoa_query pessoa_load pessoa_schemas pessoa_reports_streams pessoa_status pessoa_connect_status pessoa_registry)
 
 pessoa_library(pessoa_console_registry PRECOMPILED pessoa_cli_headers
   SOURCES

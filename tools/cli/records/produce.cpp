@@ -1,22 +1,20 @@
 // pessoa produce TOPIC: records from stdin or files. Exit status 0 means that every record was acknowledged.
-#include "schema/base/text.hpp"
 #include "schema/due_time.hpp"
-#include "schema/id_headers.hpp"
 #include "schema/limits.hpp"
 #include "schema/topic_config.hpp"
-#include "services/formats/document_sniffer.hpp"
+#include "services/formats/input_option_table.hpp"
 #include "services/formats/input_source.hpp"
+#include "services/load/record_loader.hpp"
 #include "services/program/interrupt.hpp"
 #include "services/program/json.hpp"
-#include "services/program/replay_placement.hpp"
 #include "services/program/values.hpp"
 #include "services/schemas/record_schemas.hpp"
-#include "services/schemas/text_encoder.hpp"
 #include "tools/cli/command/command.hpp"
 #include "tools/cli/records/atomic_write.hpp"
 #include "tools/cli/records/conditional_write.hpp"
 #include "tools/cli/records/delivery_log.hpp"
 #include "tools/cli/records/keyless_spread.hpp"
+#include "tools/cli/records/line_doubts.hpp"
 #include "tools/cli/records/load_description.hpp"
 #include "tools/cli/records/produce_topic.hpp"
 #include "tools/cli/topic/topic.hpp"
@@ -25,6 +23,7 @@
 
 #include <csignal>
 #include <filesystem>
+#include <unistd.h>
 
 namespace pessoa::cli {
 
@@ -55,43 +54,50 @@ struct produce_options {
   std::optional<std::chrono::milliseconds> delivery_timeout;
   std::vector<std::string> files;
   bool as_json = false;
-  bool doubts_lines = false; // no format was given, and no file's name has drawn a warning
+  bool doubts_lines = false; // no format was given
 };
 
-// Without -f every line is a record, which is hardly meant for a table or a JSON document.
-void warn_of_lines(program::console& term, const produce_options& o, const std::string& name,
-                   formats::document_kind kind) {
-  term.warn(fmt::format("each line of {} is {}{}; -f '%v\\n' says that lines are meant", name,
-                        o.schemas.encode.values ? "encoded as one record" : "stored as it is",
-                        kind == formats::document_kind::json
-                            ? "; -f jsonl stores each JSON object"
-                            : ", its header too; -f csv reads it as a table"));
+std::filesystem::path path_of_input(const program::console& term, const std::string& file) {
+  return file == "-" ? "/proc/self/fd/" + std::to_string(term.input()) : file;
+}
+
+// None for a pipe or a terminal, which can be read only once.
+std::optional<uintmax_t> size_of_file(const program::console& term, const std::string& file) {
+  std::error_code failure;
+  const auto size = std::filesystem::file_size(path_of_input(term, file), failure);
+  return failure ? std::nullopt : std::optional{size};
+}
+
+load::load_settings load_settings_of(const produce_options& o) {
+  return {.format = *o.format,
+          .input = o.input,
+          .key = o.key,
+          .headers = o.headers,
+          .partition = o.partition ? std::optional{static_cast<int32_t>(*o.partition)} : std::nullopt,
+          .overrides_partitions = o.partition.has_value(),
+          .delay = o.delay,
+          .due_ms = o.due ? std::optional{o.due->value()} : std::nullopt,
+          .has_literal_times = o.schemas.encode.has_literal_times,
+          .skip = o.skip};
 }
 
 // One run: reads, sends, and knows how far it came.
 class produce_run {
 public:
   produce_run(program::console& term, const produce_options& o, const client::cluster& cluster,
-              client::producer producer, const client::topic_info& topic, schemas::topic_encoders encoders)
-      : term_(term), o_(o), producer_(std::move(producer)), partitions_(topic.partitions.size()),
-        replay_(cluster, topic), spread_(topic), log_(term, o.topic, o.report),
-        encoders_(std::move(encoders)), description_(term, cluster, topic, o.input.declared) {}
+              client::producer producer, const client::topic_info& topic,
+              const schemas::topic_encoders& encoders)
+      : term_(term), o_(o), settings_(load_settings_of(o)), producer_(std::move(producer)),
+        checker_(settings_, cluster, topic, encoders), loader_(settings_, cluster, topic, encoders),
+        spread_(topic), log_(term, o.topic, o.report), description_(term, cluster, topic, o.input.declared) {}
 
-  // Sends everything. The error: of the input; failures of records are in log().
+  // Checks all files, and then sends everything. The error: of the input; failures of records are in log().
   result<void> send_all(const program::interrupts& signals) {
-    for (auto& file : o_.files) {
-      if (signals.raised() || log_.stopped()) return {};
-      if (file == "-") {
-        PESSOA_CHECK(send_from(term_.input(), "standard input", signals));
-        continue;
+    for (const auto current : {pass::check, pass::send})
+      for (const auto& file : o_.files) {
+        if (signals.raised() || log_.stopped()) return {};
+        PESSOA_CHECK(read_file(file, current, signals));
       }
-      const auto opened = formats::open_file::open(file);
-      if (!opened && (o_.schemas.encode.values == "" || o_.schemas.encode.keys == ""))
-        return error{opened.error().code, opened.error().message + "; a subject is named as --encode=SUBJECT",
-                     opened.error().reason};
-      if (!opened) return opened.error();
-      PESSOA_CHECK(send_from(opened->descriptor(), file, signals));
-    }
     read_to_the_end_ = !signals.raised() && !log_.stopped();
     return {};
   }
@@ -101,44 +107,74 @@ public:
   [[nodiscard]] uint64_t records() const { return records_; }
   [[nodiscard]] uint64_t bytes() const { return bytes_; }
   [[nodiscard]] bool read_to_the_end() const { return read_to_the_end_; }
-  [[nodiscard]] int64_t skipped() const { return skipped_; }
+  [[nodiscard]] int64_t skipped() const { return loader_.skipped(); }
   // Every record that the producer accepted was acknowledged, so the written records are the first of the input.
   [[nodiscard]] bool wrote_prefix() const {
-    return !has_split_key_ && log_.acknowledged() + (last_record_refused_ ? 1 : 0) == records_;
+    return !loader_.has_split_key() && log_.acknowledged() + (last_record_refused_ ? 1 : 0) == records_;
   }
 
 private:
-  result<void> send_from(int descriptor, const std::string& name, const program::interrupts& signals) {
+  enum class pass : uint8_t { check, send };
+
+  result<void> read_file(const std::string& file, pass current, const program::interrupts& signals) {
+    const bool is_file = size_of_file(term_, file).has_value();
+    std::error_code unknown;
+    if (current == pass::check && !is_file && (file == "-" || std::filesystem::is_other(file, unknown)))
+      return {};
+    if (file == "-") {
+      const auto start = ::lseek(term_.input(), 0, SEEK_CUR);
+      auto read = read_input(term_.input(), file, is_file, current, signals);
+      if (current == pass::check) ::lseek(term_.input(), start, SEEK_SET);
+      return read;
+    }
+    const auto opened = formats::open_file::open(file);
+    if (!opened && (o_.schemas.encode.values == "" || o_.schemas.encode.keys == ""))
+      return error{opened.error().code, opened.error().message + "; a subject is named as --encode=SUBJECT",
+                   opened.error().reason};
+    if (!opened) return opened.error();
+    return read_input(opened->descriptor(), file, is_file, current, signals);
+  }
+
+  result<void> read_input(int descriptor, const std::string& file, bool is_file, pass current,
+                          const program::interrupts& signals) {
+    const std::string name = file == "-" ? "standard input" : file;
+    const auto named = [&name](const error& why) {
+      return error{why.code, name + ": " + why.message, why.reason};
+    };
     auto source = formats::make_source(descriptor, name, {signals.descriptor(), log_.stop_descriptor()});
-    formats::record_input input{*o_.format, *source, o_.input};
-    formats::document_sniffer sniffer;
+    auto options = o_.input;
+    options.is_checked_whole = is_file;
+    formats::record_input input{*o_.format, *source, options};
     while (!signals.raised() && !log_.stopped()) {
-      auto next = input.next();
-      if (!warned_of_bytes_ && input.keeps_unusual_bytes()) warn_of_kept_bytes(name, input);
-      for (auto& warning : input.take_warnings())
-        term_.warn(name + ": " + warning);
+      const auto next = input.next();
+      if (next && *next && input.count() == 1 && o_.doubts_lines)
+        if (const auto meant = check_lines(file, input, **next); !meant) return named(meant.error());
+      if (current == pass::send || !next) show_warnings(name, input);
       if (!next && next.error().code == ec::timed_out) return {};
-      if (!next) return error{next.error().code, name + ": " + next.error().message, next.error().reason};
+      if (!next) return named(next.error());
       if (!*next) return {};
-      if (o_.doubts_lines) sniff(name, sniffer, **next);
-      if (input.count() == 1 && o_.format->is(formats::input_format::syntax::csv)) begin_table(name, input);
-      if (is_blank_line(**next)) continue;
-      if (const auto checked = check_exported_key(**next); !checked) {
-        refuse(name, input, checked.error());
-        return {};
-      }
-      if (skipped_ < o_.skip) {
-        ++skipped_;
-        continue;
-      }
-      if (o_.rate && !await_turn(signals)) return {};
-      check_timestamp_unit(name, input, (*next)->record.time);
-      if (auto sent = send(**next); !sent) {
-        refuse(name, input, sent.error());
-        last_record_refused_ = true;
-      }
+      if (current == pass::send)
+        send(name, input, **next, signals);
+      else if (const auto admitted = checker_.admit(**next); !admitted)
+        refuse(name, input, admitted.error());
     }
     return {};
+  }
+
+  [[nodiscard]] result<void> check_lines(const std::string& file, const formats::record_input& input,
+                                         const formats::input_record& first) const {
+    std::error_code unknown;
+    const auto path = file == "-" ? std::filesystem::read_symlink(path_of_input(term_, file), unknown)
+                                  : std::filesystem::path{file};
+    return check_lines_are_meant(path, input, as_text(first.record.value.value_or(byte_view{})),
+                                 !o_.schemas.encode.values);
+  }
+
+  void show_warnings(const std::string& name, formats::record_input& input) {
+    if (input.keeps_unusual_bytes() && !std::exchange(warned_of_bytes_, true))
+      term_.warn(describe_kept_bytes(name, input));
+    for (const auto& warning : input.take_warnings())
+      term_.warn(name + ": " + warning);
   }
 
   void refuse(const std::string& name, const formats::record_input& input, client::error why) {
@@ -146,74 +182,11 @@ private:
     log_.refused(why);
   }
 
-  client::result<void> check_exported_key(const formats::input_record& from) {
-    if (!from.partition || !from.exported_partitions || !from.record.key) return {};
-    auto checked =
-        replay_.check_key({as_text(*from.record.key), *from.partition, from.record.value.has_value()},
-                          *from.exported_partitions, o_.partition.has_value());
-    has_split_key_ = !checked;
-    return checked;
-  }
-
   void begin_table(const std::string& name, const formats::record_input& input) {
     if (term_.error_is_terminal())
       term_.say(fmt::format("{} has the columns {}", name,
                             pessoa::quoted(program::join(input.column_names(), ", "), 400)));
-    if (!encoders_.values) description_.add_file(input.column_names());
-  }
-
-  void sniff(const std::string& name, formats::document_sniffer& sniffer, const formats::input_record& line) {
-    if (warned_of_lines_ || !line.record.value) return;
-    const auto kind = sniffer.add_line(as_text(*line.record.value));
-    warned_of_lines_ = kind.has_value();
-    if (kind) warn_of_lines(term_, o_, name, *kind);
-  }
-
-  // Between lines of JSON it is no record.
-  [[nodiscard]] bool is_blank_line(const formats::input_record& line) const {
-    const auto& value = line.record.value;
-    return encoders_.values && o_.format->is(formats::input_format::syntax::text) && !o_.format->reads('k')
-           && value && as_text(*value).find_first_not_of(" \t\r") == std::string_view::npos;
-  }
-
-  // Timestamps are stored as they are given, so one in another unit gets a warning: once.
-  void check_timestamp_unit(const std::string& name, const formats::record_input& input, timestamp time) {
-    // As seconds, the first range is 1973 to 5138; as milliseconds, the second begins in 5138.
-    bool like_seconds = time.value() >= 100'000'000 && time.value() < 100'000'000'000;
-    bool too_fine = time.value() >= 100'000'000'000'000;
-    if (!(like_seconds || too_fine) || std::exchange(warned_of_timestamp_, true)) return;
-    term_.warn(fmt::format("{}: {}: timestamp {} looks like {}, but is stored as milliseconds since 1970{}",
-                           name, input.position(), time.value(),
-                           like_seconds ? "seconds" : "microseconds or nanoseconds",
-                           like_seconds ? " (" + program::format_time(time) + "); multiply it by 1000" : ""));
-  }
-
-  // A text format keeps every byte, so people hear of those that they may not have meant: once, of the first such input.
-  void warn_of_kept_bytes(const std::string& name, const formats::record_input& input) {
-    using line_end = formats::record_input::line_end;
-    auto mark = input.kept_mark();
-    auto lines = input.kept_line_end();
-    warned_of_bytes_ = true;
-    if (mark == "UTF-8")
-      term_.warn(name + " begins with a byte-order mark, which is now part of its first record");
-    else if (!mark.empty())
-      term_.warn(
-          fmt::format("{0} begins as {1} does (PowerShell's > writes that), and its bytes are kept as they "
-                      "are: 'iconv -f {1} -t UTF-8' makes it text",
-                      name, mark));
-    else if (lines.everywhere)
-      term_.warn(fmt::format("{0} has no {1}, and is one record; its lines end in {2}: -f '%v{2}' makes a "
-                             "record of each",
-                             name, formats::show_literal(input.told_end()), formats::show(lines.is)));
-    else if (lines.is == line_end::windows)
-      term_.warn(fmt::format("{} has lines that end in \\r\\n, and their records keep the {}: end the format "
-                             "with \\r\\n (-f '%v\\r\\n') to leave it out",
-                             name, input.told_end() == "\r" ? "\\n" : "\\r"));
-    else
-      term_.warn(
-          name
-          + " has records with \\n inside: if those are lines that end without \\r, \"sed 's/\\r$//'\" "
-            "makes all lines alike, for -f '%v\\n'");
+    if (!o_.schemas.encode.values) description_.add_file(input.column_names());
   }
 
   // Keeps the rate. False when a signal came instead.
@@ -225,107 +198,43 @@ private:
     return signals.wait_for(due - steady::now());
   }
 
-  client::result<void> send(const formats::input_record& from) {
-    client::record_ref out;
-    auto text = [](const std::optional<byte_view>& v) {
-      return v ? std::optional{as_text(*v)} : std::nullopt;
-    };
-    out.key = text(from.record.key);
-    if (!out.key && o_.key) out.key = *o_.key;
-    out.value = text(from.record.value);
-    headers_.clear();
-    for (auto& h : from.record.headers)
-      headers_.push_back({h.key, text(h.value)});
-    for (auto& h : o_.headers)
-      headers_.push_back({h.first, h.second});
-    if (encoders_.keys) drop_id_header(headers_, true);
-    if (encoders_.values) drop_id_header(headers_, false);
-    out.headers = headers_;
-    if (from.record.time != no_timestamp) out.timestamp_ms = from.record.time.value();
-    out.delay = o_.delay;
-    if (o_.due) out.due_ms = o_.due->value();
-    if (o_.partition)
-      out.partition = static_cast<int32_t>(*o_.partition);
-    else if (from.partition && from.exported_partitions)
-      out.partition = replay_.place(*from.partition, *from.exported_partitions, out.key.has_value());
-    else if (from.partition)
-      out.partition = place(*from.partition);
-    ++records_;
-    const auto as_given = out;
-    PESSOA_CHECK(encode(from, out));
-    if (!out.partition && !out.key) out.partition = spread_.next_partition(out.value.value_or("").size());
-    bytes_ += (out.key ? out.key->size() : 0) + (out.value ? out.value->size() : 0);
-    if (conditional_) return conditional_->add(out, log_.expect(as_given));
-    return producer_.send(o_.topic, out, log_.expect(as_given));
-  }
-
-  client::result<void> encode_json_string(const registry::record_encoder& by, std::string_view content,
-                                          std::string& bytes) {
-    if (!warned_of_null_ && schemas::loses_null_string(by, content)) {
-      warned_of_null_ = true;
+  void send(const std::string& name, const formats::record_input& input, const formats::input_record& from,
+            const program::interrupts& signals) {
+    if (input.count() == 1 && o_.format->is(formats::input_format::syntax::csv)) begin_table(name, input);
+    auto admitted = loader_.admit(from);
+    if (loader_.has_lost_null() && !std::exchange(warned_of_null_, true))
       term_.warn(schemas::null_string_warning);
-    }
-    return schemas::encode_string(by, content, bytes);
+    if (admitted && (!*admitted || (o_.rate && !await_turn(signals)))) return;
+    ++records_;
+    const auto sent = admitted ? hand_over(**admitted) : admitted.error();
+    if (sent) return;
+    refuse(name, input, sent.error());
+    last_record_refused_ = true;
   }
 
-  // Nulls stay null.
-  client::result<void> encode(const formats::input_record& from, client::record_ref& record) {
-    const auto naming = [](const char* part, client::result<void> encoded) -> client::result<void> {
-      if (encoded) return encoded;
-      auto why = encoded.error();
-      why.message = fmt::format("the {} cannot be encoded: {}", part, why.message);
-      return why;
-    };
-    if (const auto& by = encoders_.keys; by && record.key) {
-      PESSOA_CHECK(naming("key", !from.has_string_key ? schemas::encode_key(*by, *record.key, key_)
-                                 : o_.input.key_field ? schemas::encode_field_key(*by, *record.key, key_)
-                                                      : encode_json_string(*by, *record.key, key_)));
-      record.key = key_;
-    }
-    if (const auto& by = encoders_.values; by && record.value) {
-      PESSOA_CHECK(naming("value", o_.format->is(formats::input_format::syntax::csv)
-                                       ? rows_.encode(*by, *record.value, value_)
-                                   : from.has_string_value ? encode_json_string(*by, *record.value, value_)
-                                                           : by->encode(*record.value, value_)));
-      record.value = value_;
-    }
-    return {};
-  }
-
-  // A record of JSON gets its partition where the topic has that one; a partition that %p names must be there.
-  std::optional<int32_t> place(int32_t wanted) {
-    if (!o_.format->is(formats::input_format::syntax::json) || static_cast<size_t>(wanted) < partitions_)
-      return wanted;
-    if (!std::exchange(told_of_partitions_, true))
-      term_.warn(fmt::format("{} has {} partitions: records for other partitions are placed by their key",
-                             o_.topic, partitions_));
-    return std::nullopt;
+  client::result<void> hand_over(load::loaded_record& record) {
+    auto& out = record.encoded;
+    if (!out.partition && !out.key) out.partition = spread_.next_partition(out.value.value_or("").size());
+    bytes_ += out.key.value_or("").size() + out.value.value_or("").size();
+    if (conditional_) return conditional_->add(out, log_.expect(record.as_given));
+    return producer_.send(o_.topic, out, log_.expect(record.as_given));
   }
 
   program::console& term_;
   const produce_options& o_;
+  load::load_settings settings_;
   client::producer producer_;
-  size_t partitions_;
-  program::replay_placement replay_;
+  load::record_loader checker_, loader_;
   keyless_spread spread_;
   delivery_log log_;
   std::optional<conditional_write> conditional_;
-  schemas::topic_encoders encoders_;
   load_description description_;
-  schemas::csv_row_encoder rows_;
-  bool warned_of_null_ = false;
-  std::vector<client::header_ref> headers_; // of the record at hand
-  std::string key_, value_;                 // likewise, if they are encoded
   uint64_t records_ = 0;
-  int64_t skipped_ = 0;
   uint64_t bytes_ = 0;
   steady::time_point first_;
-  bool told_of_partitions_ = false;
+  bool warned_of_null_ = false;
   bool warned_of_bytes_ = false;
-  bool warned_of_lines_ = false;
-  bool warned_of_timestamp_ = false;
   bool last_record_refused_ = false;
-  bool has_split_key_ = false; // another run would stop there too
   bool read_to_the_end_ = false;
 };
 
@@ -370,20 +279,23 @@ int conclude(program::console& term, const produce_options& o, const summary& s,
   return status;
 }
 
-// False if no name has drawn a warning.
-bool warn_of_file_types(program::console& term, const produce_options& o) {
-  for (const auto& file : o.files) {
-    std::error_code unknown;
-    const auto path =
-        file == "-" ? std::filesystem::read_symlink("/proc/self/fd/" + std::to_string(term.input()), unknown)
-                    : std::filesystem::path{file};
-    const auto extension = lower_case(path.extension().string());
-    if (extension != ".csv" && extension != ".tsv" && extension != ".json") continue;
-    warn_of_lines(term, o, path.filename().string(),
-                  extension == ".json" ? formats::document_kind::json : formats::document_kind::table);
-    return true;
-  }
-  return false;
+bool reads_only_files(const program::console& term, const produce_options& o) {
+  return std::ranges::all_of(o.files,
+                             [&](const std::string& file) { return size_of_file(term, file).has_value(); });
+}
+
+// Each batch costs the node a request and a sync. But a lookup reads a whole batch, so an indexed topic keeps small ones.
+bool takes_large_batches(const program::console& term, const produce_options& o,
+                         const client::topic_info& topic) {
+  constexpr uintmax_t large_file_bytes = 4 << 20;
+  const auto is_on = [&](std::string_view name) {
+    const auto found = topic.config.find(std::string{name});
+    return found != topic.config.end() && found->second == "true";
+  };
+  return !o.rate && !o.report && !is_on(index_keys_setting) && !is_on(index_due_setting)
+         && reads_only_files(term, o) && std::ranges::any_of(o.files, [&](const std::string& file) {
+              return size_of_file(term, file) >= large_file_bytes;
+            });
 }
 
 // The rest of --delivery-timeout. It bounds all of the command, so every step gets what the ones before it
@@ -467,8 +379,7 @@ int produce(program::console& term, produce_options& o) {
   o.input.is_typed_later = o.schemas.encode.values.has_value();
   auto format = formats::input_format::choose(o.format, o.input);
   if (!format) return term.usage(format.error().message, "pessoa produce");
-  o.doubts_lines =
-      !o.format && format->is(formats::input_format::syntax::text) && !warn_of_file_types(term, o);
+  o.doubts_lines = !o.format && format->is(formats::input_format::syntax::text);
   o.format = *format;
   if (o.key
       && (o.format->is(formats::input_format::syntax::json) || o.format->reads('k') || o.input.key_field))
@@ -477,7 +388,9 @@ int produce(program::console& term, produce_options& o) {
   if (o.partition && o.format->reads('p'))
     return term.usage("-p names one partition, but the format reads partitions from the input",
                       "pessoa produce");
-  if (const auto why = o.schemas.find_contradiction()) return term.usage(*why, "pessoa produce");
+  auto for_schemas = o.schemas;
+  for_schemas.encode.has_literal_times = false; // it also applies to timestamps
+  if (const auto why = for_schemas.find_contradiction()) return term.usage(*why, "pessoa produce");
   if (o.schemas.encode.keys && !o.key && !o.input.key_field
       && !o.format->is(formats::input_format::syntax::json) && !o.format->reads('k'))
     return term.usage("--encode-keys needs keys: give --key-field, -k, or a format with %k",
@@ -506,8 +419,12 @@ int produce(program::console& term, produce_options& o) {
   program::announce(term, *cluster);
   auto schemas = schemas::open_record_schemas(o.schemas, *cluster, term, o.topic);
   if (!schemas) return ended(schemas.error(), program::status_of(schemas.error().code));
+  bool has_large_batches = false;
   auto create = [&] {
-    return client::producer::create(*cluster, settings_within(cluster->settings(), o, left));
+    auto settings = settings_within(cluster->settings(), o, left);
+    for (const auto& [name, value] : {std::pair{"batch.size", "524288"}, {"linger.ms", "200"}})
+      if (has_large_batches && !settings.changed().contains(name)) settings.set(name, value).value();
+    return client::producer::create(*cluster, settings);
   };
   auto producer = create();
   if (!producer) return ended(producer.error(), program::status_of(producer.error().code));
@@ -519,7 +436,8 @@ int produce(program::console& term, produce_options& o) {
     term.warn(fmt::format("topic {} is {}, so the records wait for 'pessoa {}'", o.topic,
                           topic->mirror ? "a mirror" : "being restored",
                           topic->mirror ? "mirror promote" : "restore"));
-  if (left.limited()) producer = create(); // its records have what is left now
+  has_large_batches = !left.limited() && takes_large_batches(term, o, *topic);
+  if (left.limited() || has_large_batches) producer = create(); // its records have what is left now
   if (!producer) return ended(producer.error(), program::status_of(producer.error().code));
   if (term.input_is_terminal() && o.files.front() == "-" && term.error_is_terminal())
     term.say("reading records from the terminal, one per line; Ctrl-D ends");
@@ -528,7 +446,7 @@ int produce(program::console& term, produce_options& o) {
     return ended(open.error(), program::status_of(open.error().code));
 
   program::interrupts signals;
-  produce_run run{term, o, *cluster, *producer, *topic, std::move(schemas->encoders)};
+  produce_run run{term, o, *cluster, *producer, *topic, schemas->encoders};
   if (o.condition.is_given()) {
     auto keyed = client::keyed_topic::open(*cluster, o.topic);
     if (!keyed) return ended(keyed.error(), program::status_of(keyed.error().code));
@@ -579,7 +497,8 @@ int produce(program::console& term, produce_options& o) {
   if (!committed)
     return conclude(term, o, s, committed.error(),
                     committed.error().in_doubt() ? program::exit_unhealthy : program::exit_failed);
-  if ((signals.signal() == SIGTERM || o.condition.is_given()) && !run.read_to_the_end())
+  if ((signals.signal() == SIGTERM || o.condition.is_given() || reads_only_files(term, o))
+      && !run.read_to_the_end())
     return conclude(
         term, o, s,
         client::error{ec::shutting_down, fmt::format("ended by {} before the input was read",
@@ -589,6 +508,20 @@ int produce(program::console& term, produce_options& o) {
     term.warn(
         fmt::format("--skip {} leaves nothing to write: the input has {} records", o.skip, run.skipped()));
   return conclude(term, o, s, {}, program::exit_ok);
+}
+
+void add_input_options(program::command app, formats::input_options& target) {
+  using values = formats::input_option::values;
+  for (const auto& option : formats::input_option_table()) {
+    const std::string flags{option.flags}, help{option.help};
+    const auto take = [&target, set = option.set](const std::string& text) { return set(target, text); };
+    if (option.takes == values::none)
+      app.add_flag(flags, target.*option.flag, help);
+    else if (option.takes == values::one)
+      app.add_taken(flags, take, help);
+    else
+      app.add_each_taken(flags, take, help);
+  }
 }
 
 template <class... Words>
@@ -625,46 +558,7 @@ void add_produce(program::command parent, program::invocation& inv) {
   app.add_parsed(
       "-f,--format", o->format, [](const std::string& t) { return formats::input_format::parse(t); },
       "How records are written in the input, or json, jsonl or csv ('%v\\n')");
-  app.add_text("--key-field", o->input.key_field,
-               "The JSON field or CSV column that is the key; the whole object or row is the value");
-  app.add_parsed("--delimiter", o->input.delimiter, formats::parse_delimiter,
-                 "The character between the cells of CSV, or tab (detected)");
-  app.add_parsed(
-      "--header-line", o->input.header_line,
-      [](const std::string& t) { return program::parse_integer(t, 1, INT64_MAX, "a line number"); },
-      "The line of the CSV header; lines above it are skipped (detected)");
-  app.add_flag("--numbers", o->input.numbers,
-               "Store CSV cells such as 7 and -21.50 as numbers; 007 stays a string");
-  app.add_each_taken(
-      "--number-column",
-      [o](const std::string& name) -> result<void> {
-        o->input.declared.push_back({name, formats::column_type::number});
-        return {};
-      },
-      "Store this CSV column as numbers, and refuse other text in it; may be repeated");
-  app.add_parsed("--decimal-mark", o->input.style.decimal_mark, formats::parse_decimal_mark,
-                 "point or comma, in the numbers of CSV; the other mark then separates thousands");
-  app.add_each_taken(
-      "--currency",
-      [o](const std::string& text) -> result<void> {
-        PESSOA_TRY(auto sign, formats::parse_currency(text));
-        o->input.style.currencies.push_back(std::move(sign));
-        return {};
-      },
-      "Drop this sign or code from the numbers of CSV, such as '$' or EUR; may be repeated");
-  app.add_each_taken(
-      "--date-column",
-      [o](const std::string& text) -> result<void> {
-        PESSOA_TRY(auto column, formats::parse_date_column(text));
-        o->input.declared.push_back(std::move(column));
-        return {};
-      },
-      "NAME=FORMAT, such as 'day=DD.MM.YYYY HH24:MI': store this CSV column as dates or times; may be "
-      "repeated");
-  app.add_parsed("--columns", o->input.column_names, formats::parse_column_names,
-                 "The names of the columns, such as id,name, for CSV without a header row");
-  app.add_parsed("--totals", o->input.totals, formats::parse_totals_policy,
-                 "keep, skip or refuse a row of CSV that looks like a row of totals");
+  add_input_options(app, o->input);
   app.add_parsed(
       "--skip", o->skip,
       [](const std::string& t) { return program::parse_integer(t, 0, INT64_MAX, "a number of records"); },
@@ -678,8 +572,6 @@ void add_produce(program::command parent, program::invocation& inv) {
         return {};
       },
       "KEY=VALUE for every record; may be repeated");
-  app.add_text("-Z,--null", o->input.null_text,
-               "Keys, values and CSV cells that are exactly this text are null");
   app.add_parsed(
       "-p,--partition", o->partition,
       [](const std::string& t) { return program::parse_integer(t, 0, INT32_MAX, "a partition"); },

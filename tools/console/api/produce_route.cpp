@@ -2,14 +2,13 @@
 #include "schema/base/joined.hpp"
 #include "schema/base/json_io.hpp"
 #include "schema/due_time.hpp"
-#include "schema/id_headers.hpp"
+#include "schema/seams/seams_posix.hpp"
 #include "schema/topic_config.hpp"
-#include "services/formats/record_input.hpp"
-#include "services/program/replay_placement.hpp"
+#include "services/formats/input_option_table.hpp"
+#include "services/load/record_loader.hpp"
 #include "services/program/values.hpp"
 #include "services/reports/mirror_status.hpp"
 #include "services/schemas/schema_options.hpp"
-#include "services/schemas/text_encoder.hpp"
 #include "tools/console/api/key_routes.hpp"
 #include "tools/console/api/routes.hpp"
 
@@ -21,7 +20,6 @@ namespace {
 
 // Bounds the answer, which has an entry for each.
 constexpr uint64_t posted_records_max = 100'000;
-constexpr std::array format_parameters{"format", "keyField", "delimiter", "headerLine", "numbers", "totals"};
 
 class body_source final : public formats::byte_source {
 public:
@@ -36,17 +34,6 @@ private:
   std::string_view rest_;
 };
 
-struct posted_record : client::record_ref {
-  bool has_string_key = false;                     // the JSON had a string there
-  bool has_json_value = false;                     // and other JSON here
-  std::optional<int32_t> exported_partitions = {}; // as in formats::json_record
-};
-using record_sink = std::function<void(const posted_record&)>;
-
-std::optional<std::string_view> text_of(const std::optional<byte_view>& bytes) {
-  return bytes ? std::optional{as_text(*bytes)} : std::nullopt;
-}
-
 using warning_list = std::vector<std::string>;
 
 // None: off. Empty: the topic's own subject.
@@ -55,59 +42,32 @@ std::optional<std::string> subject_parameter(const request& from, const std::str
   return text == "false" ? std::nullopt : std::optional{text == "true" ? "" : text};
 }
 
-std::string format_name(const request& from) {
-  return text_parameter(from, "format").value_or(from.media_type() == "text/csv" ? "csv" : "json");
-}
-
 result<formats::input_options> parse_input_options(const request& from) {
-  formats::input_options options{.key_field = text_parameter(from, "keyField"),
+  formats::input_options options{.is_checked_whole = true,
+                                 .is_typed_later = subject_parameter(from, "encode").has_value(),
                                  .wording = remedy_wording::console};
-  if (const auto text = text_parameter(from, "delimiter")) {
-    PESSOA_TRY(options.delimiter, formats::parse_delimiter(*text));
+  for (const auto& option : formats::input_option_table()) {
+    const std::string name{option.parameter};
+    if (option.flag != nullptr) {
+      PESSOA_TRY(options.*option.flag, flag_parameter(from, name));
+      continue;
+    }
+    for (auto [each, end] = from.query.equal_range(name); each != end; ++each)
+      PESSOA_CHECK(option.set(options, each->second));
   }
-  PESSOA_TRY(options.header_line, integer_parameter(from, "headerLine", 1, INT32_MAX));
-  PESSOA_TRY(options.numbers, flag_parameter(from, "numbers"));
-  if (const auto text = text_parameter(from, "totals")) {
-    PESSOA_TRY(options.totals, formats::parse_totals_policy(*text));
-  }
-  if (options.totals && format_name(from) != "csv")
-    return error{ec::invalid_argument, "totals needs the format csv"};
-  options.is_typed_later = subject_parameter(from, "encode").has_value();
   return options;
 }
 
-result<warning_list> for_each_parsed_record(const request& from, const record_sink& take) {
-  const auto name = format_name(from);
+result<load::load_settings> parse_load_settings(const request& from) {
+  const auto name = text_parameter(from, "format").value_or(from.media_type() == "text/csv" ? "csv" : "json");
   PESSOA_CHECK(check_name(name, {"json", "jsonl", "csv"}, "format"));
-  PESSOA_TRY(const auto options, parse_input_options(from));
-  PESSOA_TRY(const auto format,
-             formats::input_format::choose(formats::input_format::parse(name).value(), options));
-  body_source source{from.body};
-  formats::record_input input{format, source, options};
-  for (;;) {
-    PESSOA_TRY(const auto next, input.next());
-    if (!next) return input.take_warnings();
-    if (input.count() > posted_records_max)
-      return error{ec::message_too_large, "the body has more than 100,000 records: send several requests"};
-    std::vector<client::header_ref> headers;
-    for (const auto& header : next->record.headers)
-      headers.push_back({header.key, text_of(header.value)});
-    posted_record record;
-    record.has_string_key = next->has_string_key;
-    record.has_json_value = !next->has_string_value;
-    record.key = text_of(next->record.key);
-    record.value = text_of(next->record.value);
-    record.headers = headers;
-    record.partition = next->partition;
-    if (next->partition) record.exported_partitions = next->exported_partitions;
-    if (next->record.time != no_timestamp) record.timestamp_ms = next->record.time.value();
-    take(record);
-  }
-}
-
-// The parameters `delay` and `at`, as the fields of a record.
-result<client::record_ref> timing_parameters(const request& from) {
-  client::record_ref out;
+  PESSOA_TRY(auto options, parse_input_options(from));
+  PESSOA_TRY(auto format, formats::input_format::choose(formats::input_format::parse(name).value(), options));
+  load::load_settings out{std::move(format), std::move(options), text_parameter(from, "key")};
+  PESSOA_TRY(const auto partitions, partition_parameters(from));
+  if (partitions.size() > 1) return error{ec::invalid_argument, "the parameter partition is given twice"};
+  if (!partitions.empty()) out.partition = static_cast<int32_t>(partitions.front());
+  PESSOA_TRY(out.has_literal_times, flag_parameter(from, "literalTimes"));
   if (const auto text = text_parameter(from, "delay")) {
     PESSOA_TRY(out.delay, program::parse_duration(*text));
   }
@@ -120,27 +80,12 @@ result<client::record_ref> timing_parameters(const request& from) {
   return out;
 }
 
-// The parameters `key` and `partition` apply to records that have none.
-result<warning_list> for_each_posted_record(const request& from, const record_sink& take) {
-  const auto key = text_parameter(from, "key");
-  PESSOA_TRY(const auto partitions, partition_parameters(from));
-  if (partitions.size() > 1) return error{ec::invalid_argument, "the parameter partition is given twice"};
-  PESSOA_TRY(const auto timing, timing_parameters(from));
-  const auto take_with_defaults = [&](posted_record record) {
-    record.delay = timing.delay;
-    record.due_ms = timing.due_ms;
-    if (!record.key && key) record.key = *key;
-    if (!record.partition && !partitions.empty()) record.partition = static_cast<int32_t>(partitions.front());
-    take(record);
-  };
-  const bool has_format =
-      std::ranges::any_of(format_parameters, [&](const char* name) { return from.query.contains(name); });
-  if (has_format || from.media_type() != "application/octet-stream")
-    return for_each_parsed_record(from, take_with_defaults);
-  posted_record raw;
-  raw.value = from.body;
-  take_with_defaults(raw);
-  return warning_list{};
+// The body is the value of one record.
+bool has_raw_body(const request& from) {
+  return from.media_type() == "application/octet-stream" && !from.query.contains("format")
+         && std::ranges::none_of(formats::input_option_table(), [&](const formats::input_option& each) {
+              return from.query.contains(std::string{each.parameter});
+            });
 }
 
 client::result<schemas::topic_encoders> find_encoders(const call& c, warning_list& warnings) {
@@ -157,52 +102,31 @@ client::result<schemas::topic_encoders> find_encoders(const call& c, warning_lis
   return made;
 }
 
-// `take` gets no record after one that cannot be encoded.
-result<warning_list> for_each_encoded_record(const request& from, const schemas::topic_encoders& by,
-                                             const record_sink& take) {
-  const bool has_rows = format_name(from) == "csv";
-  schemas::csv_row_encoder rows;
-  std::string key, value;
-  size_t number = 0;
-  std::optional<error> failure;
-  const auto refuse = [&](std::string_view part, const client::error& why) {
-    failure =
-        error{why.code, joined("the ", part, " of record ", number, " cannot be encoded: ", why.message),
-              why.reason};
-  };
-  const bool has_key_field = text_parameter(from, "keyField").has_value();
-  bool has_lost_null = false;
-  const auto encode_json_string = [&has_lost_null](const registry::record_encoder& encoder,
-                                                   std::string_view content, std::string& bytes) {
-    has_lost_null = has_lost_null || schemas::loses_null_string(encoder, content);
-    return schemas::encode_string(encoder, content, bytes);
-  };
-  auto warnings = for_each_posted_record(from, [&](posted_record record) {
-    if (failure) return;
-    ++number;
-    if (by.keys && record.key) {
-      const auto done = !record.has_string_key ? schemas::encode_key(*by.keys, *record.key, key)
-                        : has_key_field        ? schemas::encode_field_key(*by.keys, *record.key, key)
-                                               : encode_json_string(*by.keys, *record.key, key);
-      if (!done) return refuse("key", done.error());
-      record.key = key;
+// `take` may change the record; its error gets the record's position.
+using record_sink = std::function<client::result<void>(formats::input_record&)>;
+
+client::result<warning_list> for_each_posted_record(const request& from, const load::load_settings& settings,
+                                                    const record_sink& take) {
+  if (has_raw_body(from)) {
+    formats::input_record raw;
+    raw.record.value = as_bytes(from.body);
+    raw.has_string_value = true;
+    PESSOA_CHECK(take(raw));
+    return warning_list{};
+  }
+  body_source source{from.body};
+  formats::record_input input{settings.format, source, settings.input};
+  for (;;) {
+    PESSOA_TRY(auto next, input.next());
+    if (!next) return input.take_warnings();
+    if (input.count() > posted_records_max)
+      return {ec::message_too_large, "the body has more than 100,000 records: send several requests"};
+    if (const auto taken = take(*next); !taken) {
+      auto why = taken.error();
+      why.message = input.position() + ": " + why.message;
+      return why;
     }
-    if (by.values && record.value) {
-      const auto done = has_rows                ? rows.encode(*by.values, *record.value, value)
-                        : record.has_json_value ? by.values->encode(*record.value, value)
-                                                : encode_json_string(*by.values, *record.value, value);
-      if (!done) return refuse("value", done.error());
-      record.value = value;
-    }
-    std::vector<client::header_ref> headers{record.headers.begin(), record.headers.end()};
-    if (by.keys) drop_id_header(headers, true);
-    if (by.values) drop_id_header(headers, false);
-    record.headers = headers;
-    take(record);
-  });
-  if (failure) return *failure;
-  if (warnings && has_lost_null) warnings->emplace_back(schemas::null_string_warning);
-  return warnings;
+  }
 }
 
 // The outcomes of one request's records, which arrive on the client's thread.
@@ -220,8 +144,14 @@ public:
     open_.count_down();
   }
 
-  response wait(const warning_list& warnings) {
+  // Returns the first error.
+  const std::optional<client::error>& wait() {
     open_.wait();
+    return first_error_;
+  }
+
+  // Requires: wait() has returned.
+  [[nodiscard]] response to_response(const warning_list& warnings) const {
     response out;
     auto fields = program::json::object();
     if (first_error_) {
@@ -255,34 +185,40 @@ private:
   std::optional<client::error> first_error_;
 };
 
-bool is_exported_with_key(const posted_record& record) {
-  return record.partition && record.exported_partitions && record.key;
+// A producer of its own, in an open transaction.
+client::result<client::producer> begin_atomic_write(const client::cluster& cluster) {
+  auto settings = cluster.settings();
+  settings.set("transactional.id", joined("pessoa-produce-", make_system_random()->next())).value();
+  auto producer = client::producer::create(cluster, settings);
+  if (!producer && producer.error().code == ec::denied) {
+    auto why = producer.error();
+    why.hint =
+        "ask for the right to write with the transactional ids pessoa-produce-*, or write without atomic";
+    return why;
+  }
+  if (producer) PESSOA_CHECK(producer->begin_transaction());
+  return producer;
 }
 
-client::result<void> check_exported_keys(const call& c, const schemas::topic_encoders& encoders,
-                                         program::replay_placement& replay) {
-  client::result<void> checked;
-  PESSOA_CHECK(for_each_encoded_record(c.http, encoders, [&](const posted_record& record) {
-    if (checked && is_exported_with_key(record))
-      checked = replay.check_key({*record.key, *record.partition, record.value.has_value()},
-                                 *record.exported_partitions);
-  }));
-  return checked;
+client::result<void> end_atomic_write(client::producer& producer,
+                                      const std::optional<client::error>& failure) {
+  const auto committed = failure ? client::result<void>{*failure} : producer.commit_transaction();
+  if (committed) return {};
+  auto why = committed.error();
+  if (!failure && why.in_doubt()) {
+    why.hint = "all records are stored or none; look for them before you send them again";
+  } else {
+    why.message += "; no record was stored";
+    (void)producer.abort_transaction(); // or else its timeout does that
+  }
+  return why;
 }
 
 reply produce_records(const call& c) {
-  size_t count = 0;
+  PESSOA_TRY(const auto settings, parse_load_settings(c.http));
+  PESSOA_TRY(const bool is_atomic, flag_parameter(c.http, "atomic"));
   warning_list of_schemas;
   PESSOA_TRY(const auto encoders, find_encoders(c, of_schemas));
-  bool has_exported_keys = false;
-  auto warnings = for_each_encoded_record(c.http, encoders, [&](const posted_record& record) {
-    ++count;
-    has_exported_keys = has_exported_keys || is_exported_with_key(record);
-  });
-  if (!warnings) return warnings.error();
-  warnings->insert(warnings->end(), of_schemas.begin(), of_schemas.end());
-  if (count == 0)
-    return {ec::invalid_argument, R"(the body has no record, such as {"key":"42","value":"paid"})"};
   PESSOA_TRY(const auto topic,
              c.caller->cluster.topic(c.name())); // a slip in the URL must not create a topic
   // The producer would wait for a promotion until its timeout, and might store the records long after the request.
@@ -290,39 +226,59 @@ reply produce_records(const call& c) {
     return error_response(409, ec::topic_restoring,
                           joined("topic ", pessoa::quoted(topic.name), " is a mirror, and takes no records"),
                           "write to its source, or make it writable with 'pessoa mirror promote'");
-  program::replay_placement replay{c.caller->cluster, topic};
-  if (has_exported_keys) PESSOA_CHECK(check_exported_keys(c, encoders, replay));
-  PESSOA_TRY(auto producer, c.caller->producer());
+  load::record_loader loader{settings, c.caller->cluster, topic, encoders};
+  size_t count = 0;
+  const auto check = [&](const formats::input_record& record) -> client::result<void> {
+    PESSOA_CHECK(loader.admit(record));
+    ++count;
+    return {};
+  };
+  PESSOA_TRY(auto warnings, for_each_posted_record(c.http, settings, check));
+  if (loader.has_lost_null()) warnings.emplace_back(schemas::null_string_warning);
+  warnings.insert(warnings.end(), of_schemas.begin(), of_schemas.end());
+  if (count == 0)
+    return {ec::invalid_argument, R"(the body has no record, such as {"key":"42","value":"paid"})"};
+
+  PESSOA_TRY(auto producer, is_atomic ? begin_atomic_write(c.caller->cluster) : c.caller->producer());
   const auto report = std::make_shared<delivery_report>(count);
+  load::record_loader sender{settings, c.caller->cluster, topic, encoders};
   size_t next = 0;
   bool stalled = false; // each further record would wait as long
-  PESSOA_CHECK(for_each_encoded_record(c.http, encoders, [&](posted_record record) {
+  const auto send = [&](const formats::input_record& record) -> client::result<void> {
+    PESSOA_TRY(const auto loaded, sender.admit(record));
     const auto index = next++;
-    if (record.partition && record.exported_partitions)
-      record.partition = replay.place(*record.partition, *record.exported_partitions, record.key.has_value());
     const auto accepted =
         stalled ? client::result<void>{ec::overloaded, "not sent, because an earlier record has timed out"}
-                : producer.send(c.name(), record,
+                : producer.send(c.name(), loaded->encoded,
                                 [report, index](const auto& outcome) { report->set(index, outcome); });
-    if (accepted) return;
+    if (accepted) return {};
     report->set(index, accepted.error());
     stalled = http_status_of(accepted.error().code) >= 500;
-  }));
-  return report->wait(*warnings);
+    return {};
+  };
+  PESSOA_CHECK(for_each_posted_record(c.http, settings, send));
+  const auto& failure = report->wait();
+  if (is_atomic) PESSOA_CHECK(end_atomic_write(producer, failure));
+  return report->to_response(warnings);
 }
 
 reply append_records(const call& c) {
+  PESSOA_TRY(auto settings, parse_load_settings(c.http));
+  settings.key = c.names[1];
   warning_list warnings;
   PESSOA_TRY(const auto encoders, find_encoders(c, warnings));
-  auto keyed = c.http;
-  keyed.query.emplace("key", c.names[1]);
+  PESSOA_TRY(const auto topic, c.caller->cluster.topic(c.name()));
+  load::record_loader loader{settings, c.caller->cluster, topic, encoders};
   std::vector<client::record> records;
-  PESSOA_TRY(const auto of_input,
-             for_each_encoded_record(keyed, encoders, [&records](const client::record_ref& record) {
-               auto& copy = records.emplace_back(client::to_record(record));
-               copy.partition.reset();
-             }));
+  const auto collect = [&](formats::input_record& record) -> client::result<void> {
+    record.partition.reset();
+    PESSOA_TRY(const auto loaded, loader.admit(record));
+    records.push_back(client::to_record(loaded->encoded));
+    return {};
+  };
+  PESSOA_TRY(const auto of_input, for_each_posted_record(c.http, settings, collect));
   warnings.insert(warnings.end(), of_input.begin(), of_input.end());
+  if (loader.has_lost_null()) warnings.emplace_back(schemas::null_string_warning);
   auto key = c.names[1];
   if (encoders.keys) PESSOA_CHECK(schemas::encode_key(*encoders.keys, c.names[1], key));
   return append_to_key(c, key, std::move(records), warnings);
@@ -333,9 +289,14 @@ reply append_records(const call& c) {
 void add_produce_route(route_table& routes) {
   name_list parameters{"encode", "encodeKeys", "message", "literalTimes", "delay", "at"};
   routes.push_back({"POST", "topics/{topic}/keys/{key}", append_records, parameters});
-  parameters.insert(parameters.end(), {"key", "partition"});
-  parameters.insert(parameters.end(), format_parameters.begin(), format_parameters.end());
-  routes.push_back({"POST", "topics/{topic}/records", produce_records, parameters});
+  parameters.insert(parameters.end(), {"key", "partition", "format", "atomic"});
+  route records{"POST", "topics/{topic}/records", produce_records, parameters};
+  for (const auto& option : formats::input_option_table()) {
+    records.parameters.emplace_back(option.parameter);
+    if (option.takes == formats::input_option::values::many)
+      records.repeatable.emplace_back(option.parameter);
+  }
+  routes.push_back(std::move(records));
 }
 
 } // namespace pessoa::console

@@ -35,7 +35,7 @@ std::optional<response> file_response(const std::string& path) {
 result<void> check_parameters(const request& head, const route& found) {
   for (const auto& [name, value] : head.query) {
     PESSOA_CHECK(check_name(name, found.parameters, "parameter"));
-    if (name != "partition" && head.query.count(name) > 1)
+    if (std::ranges::count(found.repeatable, name) == 0 && head.query.count(name) > 1)
       return error{ec::invalid_argument, "the parameter " + name + " is given twice"};
   }
   return {};

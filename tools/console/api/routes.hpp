@@ -40,6 +40,7 @@ struct route {
   // Only the routes of the login do without. They change nothing in the cluster, so --read-only allows them.
   bool needs_session = true;
   bool only_reads = false; // although its method is not GET, so --read-only allows it
+  name_list repeatable = {"partition"};
 };
 using route_table = std::vector<route>;
 

@@ -11,9 +11,10 @@ export class ApiError extends Error {
 // A template tag that encodes each value as one segment: path`topics/${name}`.
 export const path = (texts, ...values) => String.raw(texts, ...values.map(encodeURIComponent));
 
-// Parameters without a value are left out.
+// Parameters without a value are left out. Each element of an array is sent, also an empty one.
 export function withQuery(base, query = {}) {
-  const text = new URLSearchParams(Object.entries(query).filter(([, value]) => value || value === 0)).toString();
+  const given = Object.entries(query).filter(([, value]) => value || value === 0);
+  const text = new URLSearchParams(given.flatMap(([name, value]) => [value].flat().map(each => [name, each]))).toString();
   return text ? `${base}?${text}` : base;
 }
 

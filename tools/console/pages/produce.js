@@ -72,13 +72,41 @@ export function resendRecord({topic, partition, offset, key, value, headers}, do
 
 const FORMATS = [['json', 'json: records, as Export writes them'], ['jsonl', 'jsonl: each object is a value'], ['csv', 'csv: each row is a value']];
 
+// The route's parameters, and the command's flags for them.
+const IMPORT_FLAGS = {
+  keyField: '--key-field', encoding: '--encoding', delimiter: '--delimiter', headerLine: '--header-line', columns: '--columns', totals: '--totals',
+  numbers: '--numbers', numberColumn: '--number-column', dateColumn: '--date-column', decimalMark: '--decimal-mark', currency: '--currency',
+  null: '-Z', exactCells: '--exact-cells', atomic: '--atomic',
+};
+const SWITCHES = ['numbers', 'exactCells', 'atomic'], LISTS = ['numberColumn', 'dateColumn', 'currency'];
+
+// Each parameter with the list of its values.
+function importParameters(values) {
+  const listOf = name => (LISTS.includes(name) ? values[name]?.split(/\r?\n/) ?? [] : [values[name]]).filter(Boolean);
+  return Object.fromEntries(Object.keys(IMPORT_FLAGS).map(name => [name, listOf(name)]));
+}
+
+const hasEmptyNullText = values => values.emptyIsNull && !values.null;
+
+const importFlags = values => Object.entries(importParameters(values)).flatMap(([name, list]) =>
+  list.flatMap(value => SWITCHES.includes(name) ? [IMPORT_FLAGS[name]] : [IMPORT_FLAGS[name], value]));
+
+const linesField = (label, name, placeholder) => field(label, h('textarea', {name, placeholder, rows: 2, spellcheck: 'false'}), 'One on each line');
+
+const tableFields = () => h('fieldset.stack', {hidden: true, disabled: true},
+  h('div.row', field('Delimiter', input('delimiter', {placeholder: 'detected'})),
+    field('Header line', input('headerLine', {type: 'number', min: 0, placeholder: 'detected'})),
+    field('Columns', input('columns', {placeholder: 'of the header'}))),
+  h('div.row', linesField('Number columns', 'numberColumn', 'amount'), linesField('Date columns', 'dateColumn', 'day=DD.MM.YYYY'),
+    linesField('Currencies', 'currency', '€')),
+  h('div.row', field('Decimal mark', select('decimalMark', [['', 'not given'], 'point', 'comma'])),
+    field('Null text', input('null', {placeholder: 'none'})),
+    field('Totals', select('totals', [['', 'refuse such rows'], ['skip', 'skip such rows'], ['keep', 'keep such rows']]))),
+  h('div.row', checkbox('numbers', 'Store numbers as numbers', {value: 'true'}), checkbox('emptyIsNull', 'The null text is empty'),
+    checkbox('exactCells', 'Exact cells', {value: 'true'})));
+
 export function importRecords(topic, done) {
-  const format = select('format', FORMATS);
-  const csvFields = h('fieldset.stack', {hidden: true, disabled: true},
-    h('div.row', field('Delimiter', input('delimiter', {placeholder: 'detected'})),
-      field('Header line', input('headerLine', {type: 'number', min: 1, placeholder: 'detected'})),
-      field('Totals', select('totals', [['', 'refuse such rows'], ['skip', 'skip such rows'], ['keep', 'keep such rows']]))),
-    checkbox('numbers', 'Store numbers as numbers', {value: 'true'}));
+  const format = select('format', FORMATS), csvFields = tableFields();
   format.oninput = () => {
     csvFields.hidden = csvFields.disabled = format.value !== 'csv';
   };
@@ -90,12 +118,14 @@ export function importRecords(topic, done) {
   formDialog({
     title: 'Import records', action: 'Import',
     fields: [field('File', input('file', {type: 'file', required: true, oninput: guessFormat}), 'Up to 16 MiB'),
-      h('div.row', field('Format', format), field('Key field', input('keyField', {placeholder: 'none'}))), csvFields, encodingFields(topic)],
-    command: ({file, format, keyField, delimiter, headerLine, totals, numbers, ...encoding}) => pessoa('produce', topic, '-f', format,
-      keyField && ['--key-field', keyField], encodingFlags(encoding), delimiter && ['--delimiter', delimiter],
-      headerLine && ['--header-line', headerLine], totals && ['--totals', totals], numbers && '--numbers', file?.name || 'FILE'),
-    async submit({file, subject, ...values}) {
-      const options = {...values, ...encodingOf({...values, subject})};
+      h('div.row', field('Format', format), field('Key field', input('keyField', {placeholder: 'none'})),
+        field('Encoding', input('encoding', {placeholder: 'UTF-8'}))),
+      csvFields, encodingFields(topic), checkbox('atomic', 'Store all records or none', {value: 'true', checked: true})],
+    command: values => pessoa('produce', topic, '-f', values.format, importFlags(values), encodingFlags(values), values.file?.name || 'FILE')
+      + (hasEmptyNullText(values) ? " -Z ''" : ''),
+    async submit({file, ...values}) {
+      const options = {format: values.format, ...importParameters(values), ...encodingOf(values)};
+      if (hasEmptyNullText(values)) options.null = [''];
       if (file.size > IMPORT_BYTES_MAX) throw new ApiError(413, {message: 'The file exceeds 16 MiB', hint: 'use the command above'});
       const body = new Blob([file], {type: 'application/octet-stream'});
       const {acknowledged, warnings} = await send('POST', path`topics/${topic}/records`, body, options).catch(error => {

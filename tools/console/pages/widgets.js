@@ -152,23 +152,30 @@ export function showWarnings({warnings}) {
 export function formDialog({title, fields, action, danger, command, submit, oninput, style = ''}) {
   const outcome = h('div'), shown = h('div');
   const go = h(danger ? 'button.danger' : 'button.primary', action);
-  const form = h('form', fields, shown, outcome, h('footer', button('Cancel', () => dialog.close()), go));
+  const cancel = button('Cancel', () => dialog.close());
+  const form = h('form', fields, shown, outcome, h('footer', cancel, go));
   const showCommand = () => update(shown, command && commandLine(command(valuesOf(form))));
   form.oninput = () => {
     showCommand();
     oninput?.(go);
   };
+  // A request that is on its way cannot be taken back.
+  const setBusy = isBusy => {
+    go.ariaBusy = isBusy ? 'true' : null;
+    cancel.disabled = isBusy;
+  };
   form.onsubmit = async event => {
     event.preventDefault();
     if (go.ariaBusy) return;
-    go.ariaBusy = 'true';
+    setBusy(true);
     update(outcome);
     try {
       if (await submit(valuesOf(form), go) !== false) dialog.close();
     } catch (error) {
-      update(outcome, problem(error));
+      if (dialog.open) update(outcome, problem(error));
+      else openDialog(title, '', problem(error));
     }
-    go.ariaBusy = null;
+    setBusy(false);
   };
   showCommand();
   const dialog = openDialog(title, style, form);
