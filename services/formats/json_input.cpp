@@ -131,8 +131,8 @@ result<void> decode_member(json_record& record, const json_member& member, remed
   } else if (name == "keyError" || name == "valueError") {
     return invalid_json("the export could not decode this record, as its " + name
                         + " says; copy it from an export that is not decoded");
-  } else if (name != "topic" && name != "keyWarning" && name != "valueWarning" && !names_schema(name, true)
-             && !names_schema(name, false)) {
+  } else if (name != "topic" && name != "keyIsJson" && name != "valueIsJson" && name != "keyWarning"
+             && name != "valueWarning" && !names_schema(name, true) && !names_schema(name, false)) {
     auto guess = nearest(name, {"topic", "partition", "offset", "timestamp", "key", "value", "headers"});
     return invalid_json("unknown field " + pessoa::quoted(name)
                         + (guess.empty() ? "" : " (did you mean " + guess + "?)") + plain_json_hint(wording));
@@ -209,6 +209,10 @@ result<json_record> parse_json_record(std::string_view text, remedy_wording word
   json_record record;
   for (auto& member : members)
     PESSOA_CHECK(decode_member(record, member, wording));
+  for (const auto& [name, flag] : members) {
+    if (name == "keyIsJson" && flag == "true") record.has_string_key = false;
+    if (name == "valueIsJson" && flag == "true") record.has_string_value = false;
+  }
   for (const bool is_key : {true, false})
     if (std::any_of(members.begin(), members.end(),
                     [is_key](const json_member& m) { return names_schema(m.name, is_key); }))

@@ -47,13 +47,17 @@ void append_json_record(std::string& out, const placed_record& placed, bool embe
   append_field(out, ",\"offset\":", placed.at.value());
   append_field(out, ",\"timestamp\":", record.time.value());
   out.append(",\"key\":");
-  if (!placed.has_decoded_key || !append_decoded(out, record.key)) append_json_bytes(out, record.key);
+  if (!placed.has_decoded_key || !append_decoded(out, record.key)) {
+    append_json_bytes(out, record.key);
+    if (placed.has_decoded_key) out.append(",\"keyIsJson\":true");
+  }
   out.append(",\"value\":");
   const bool is_embedded =
       placed.has_decoded_value
           ? append_decoded(out, record.value)
           : embed_json && record.value && append_embedded_json(out, as_text(*record.value));
   if (!is_embedded) append_json_bytes(out, record.value);
+  if (!is_embedded && placed.has_decoded_value) out.append(",\"valueIsJson\":true");
   out.append(",\"headers\":[");
   bool first = true;
   for (auto& header : record.headers) {

@@ -114,26 +114,20 @@ client::record_ref record_loader::complete(const formats::input_record& from) {
   return out;
 }
 
-client::result<void> record_loader::encode_string(const registry::record_encoder& by,
-                                                  std::string_view content, std::string& bytes) {
-  has_lost_null_ = has_lost_null_ || schemas::loses_null_string(by, content);
-  return schemas::encode_string(by, content, bytes);
-}
-
 // Nulls stay null.
 client::result<void> record_loader::encode(const formats::input_record& from, client::record_ref& record) {
   if (const auto& by = encoders_.keys; by && record.key) {
     PESSOA_CHECK(naming_part("key", !from.has_string_key ? schemas::encode_key(*by, *record.key, key_)
                                     : settings_.input.key_field
                                         ? schemas::encode_field_key(*by, *record.key, key_)
-                                        : encode_string(*by, *record.key, key_)));
+                                        : schemas::encode_string(*by, *record.key, key_)));
     record.key = key_;
   }
   if (const auto& by = encoders_.values; by && record.value) {
-    PESSOA_CHECK(naming_part("value", settings_.format.is(syntax::csv)
-                                          ? rows_.encode(*by, *record.value, value_)
-                                      : from.has_string_value ? encode_string(*by, *record.value, value_)
-                                                              : by->encode(*record.value, value_)));
+    PESSOA_CHECK(
+        naming_part("value", settings_.format.is(syntax::csv) ? rows_.encode(*by, *record.value, value_)
+                             : from.has_string_value ? schemas::encode_string(*by, *record.value, value_)
+                                                     : by->encode(*record.value, value_)));
     record.value = value_;
   }
   return {};

@@ -40,8 +40,6 @@ public:
   [[nodiscard]] int64_t skipped() const { return skipped_; }
   // The last error was a key in two partitions of an export, at which every other run would stop too.
   [[nodiscard]] bool has_split_key() const { return has_split_key_; }
-  // schemas::null_string_warning applies.
-  [[nodiscard]] bool has_lost_null() const { return has_lost_null_; }
 
 private:
   [[nodiscard]] bool is_blank_line(const formats::input_record& from) const;
@@ -49,8 +47,6 @@ private:
   [[nodiscard]] client::result<void> check_timestamp(const formats::input_record& from) const;
   client::record_ref complete(const formats::input_record& from);
   client::result<void> encode(const formats::input_record& from, client::record_ref& record);
-  client::result<void> encode_string(const registry::record_encoder& by, std::string_view content,
-                                     std::string& bytes);
   [[nodiscard]] client::result<void> check_fit(const client::record_ref& record) const;
 
   const load_settings& settings_;
@@ -62,7 +58,7 @@ private:
   std::vector<client::header_ref> headers_; // of the record at hand
   std::string key_, value_;                 // likewise, if they are encoded
   int64_t skipped_ = 0;
-  bool has_split_key_ = false, has_lost_null_ = false;
+  bool has_split_key_ = false;
 };
 
 } // namespace pessoa::load

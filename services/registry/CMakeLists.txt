@@ -24,6 +24,7 @@ pessoa_library(pessoa_registry_formats
     json_schema/keywords.cpp
     json_schema/name_pattern.cpp
     json_schema/schema_graph.cpp
+    json_schema/string_formats.cpp
     json_schema/uri.cpp
     protobuf/comparison.cpp
     protobuf/decoder.cpp

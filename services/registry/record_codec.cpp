@@ -39,7 +39,6 @@ client::result<const found_schema*> record_decoder::find() {
                                joined("schema ", name_.text(), " cannot be used: ", found.error().message),
                                found.error().hint);
   PESSOA_CHECK(found);
-  warn_once(found->doubt);
   if (known_.size() >= known_schemas_max) known_.clear();
   return &known_.insert_or_assign(name_, entry{std::move(*found), now + known_for}).first->second.found;
 }
@@ -99,16 +98,15 @@ client::result<record_encoder> record_encoder::make(schema_source& source, const
                pessoa::quoted(*newest.writers_rule),
                ", which may encrypt or check records, and Pessoa applies no rules"),
         "write with that registry's own serializers, or encode by a subject without rules");
+  if (const auto unchecked = newest.schema->unchecked_constraints(); !unchecked.empty())
+    return client::with_remedy(
+        ec::invalid_record,
+        joined("records cannot be validated against all of the JSON Schema of ", pessoa::quoted(subject, 300),
+               ": Pessoa does not check ", unchecked.front(),
+               unchecked.size() > 1 ? joined(", and ", unchecked.size() - 1, " more") : ""),
+        "register a version without that, or write with a serializer that checks it");
   PESSOA_CHECK(newest.schema->check_message(message));
   return record_encoder{subject, std::move(message), std::move(newest), {!has_literal_times, true, wording}};
-}
-
-std::optional<std::string> record_encoder::describe_unchecked() const {
-  const auto all = by_.schema->unchecked_constraints();
-  if (all.empty()) return std::nullopt;
-  return joined("records are not validated against all of the JSON Schema of ", pessoa::quoted(subject_, 300),
-                ": not checked is ", all.front(),
-                all.size() > 1 ? joined(", and ", all.size() - 1, " more") : "");
 }
 
 client::result<void> record_encoder::encode(std::string_view json, std::string& bytes,

@@ -23,7 +23,6 @@ struct found_schema {
   schema_ptr schema;
   // Whether the record at this partition and offset means this schema; empty if all do. Error: wrong_cluster.
   std::function<client::result<void>(int32_t, int64_t)> check_record = {};
-  std::string doubt = {}; // for a warning
 };
 
 using warning_handler = std::function<void(const std::string&)>;
@@ -45,8 +44,7 @@ public:
   }
   // Before records with this id are written, so that readers can tell whose it is. Error also: wrong_cluster.
   virtual client::result<void> announce_writer(const std::string& /*topic*/, int32_t /*id*/,
-                                               const parsed_schema& /*schema*/,
-                                               const warning_handler& /*warn*/) {
+                                               const parsed_schema& /*schema*/) {
     return {};
   }
 };
@@ -99,13 +97,11 @@ private:
 class record_encoder {
 public:
   // `message`: see parsed_schema::encode(). Errors: invalid_argument (the message), invalid_record (the schema has a rule
-  // for writers), and those of the source.
+  // for writers, or a constraint that we cannot check), and those of the source.
   static client::result<record_encoder> make(schema_source& source, const std::string& subject,
                                              std::string message = {}, bool has_literal_times = false,
                                              remedy_wording wording = remedy_wording::command);
 
-  // A warning about the constraints that are not checked, if there are any.
-  [[nodiscard]] std::optional<std::string> describe_unchecked() const;
   [[nodiscard]] std::vector<std::string> member_names() const { return by_.schema->member_names(message_); }
 
   // Replaces `bytes`. Error: invalid_record, with the subject and the path; its faults replace `faults`.

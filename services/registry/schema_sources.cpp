@@ -32,7 +32,7 @@ struct stored_meaning {
   outcome<schema_ptr> schema = refusal{refusal_code::schema_not_found, "Schema not found"};
   record_prefix foreign_records;
   record_prefix differing_records; // their store is known to have had another schema under the id
-  bool is_topics_own = false, is_store_empty = true;
+  bool is_topics_own = false, is_store_empty = true, has_only_drawn_ids = false;
   bool is_declared_foreign = false; // the whole topic
   std::optional<std::string> other_subject;
   bool may_be_copied = false; // neither the user nor an import has said that the id holds for copied records
@@ -50,12 +50,13 @@ record_prefix find_differing_records(const topic_provenance& known, int32_t id,
 }
 
 // One of the id's subjects, if they are all named after other topics, or if the record's own subject exists and lacks the id.
+// A key needs that subject, since a binary number can look like an id.
 std::optional<std::string> find_unexpected_subject(const store_state& state, int32_t id,
                                                    const schema_name& name) {
   if (auto other = subject_of_other_topic(state, id, name.topic)) return other;
   const auto own = guarded_part{name.topic, name.is_key}.subject();
   const auto versions = state.versions_with_id(id, true);
-  if (versions.empty() || state.subject(own).versions.empty()
+  if (versions.empty() || (state.subject(own).versions.empty() && !name.is_key)
       || std::ranges::count(versions, own, &subject_version::subject) > 0)
     return std::nullopt;
   return versions.front().subject;
@@ -71,6 +72,7 @@ client::result<stored_meaning> find_meaning(store& schemas, const schema_name& n
     const auto& state = view.state;
     const auto id = name.id != 0 ? name.id : state.id_of_guid(name.guid);
     out = {.is_store_empty = state.schemas().empty(),
+           .has_only_drawn_ids = state.schemas().empty() || state.schemas().begin()->first >= drawn_ids_min,
            .is_declared_foreign = state.provenance_of(topic.id).is_trusted == false,
            .topic_id = topic.id};
     if (!state.schemas().contains(id)) return false;
@@ -79,7 +81,7 @@ client::result<stored_meaning> find_meaning(store& schemas, const schema_name& n
     out.foreign_records = find_foreign_records(state, id, topic, store_topic);
     out.differing_records = find_differing_records(state.provenance_of(topic.id), id, topic);
     out.is_topics_own = is_of_topic(state, id, topic.name);
-    if (!state.provenance_of(topic.id).is_trusted) {
+    if (id < drawn_ids_min && !state.provenance_of(topic.id).is_trusted) {
       out.other_subject = find_unexpected_subject(state, id, name);
       out.may_be_copied = state.about(id).origin != id_origin::imported;
     }
@@ -122,15 +124,23 @@ public:
     if (!meaning.foreign_records.empty())
       out.check_record = make_foreign_check(name, meaning.foreign_records, wording_);
     if (meaning.foreign_records.contains(0, INT64_MAX)) return out;
-    const auto doubt = [this, &name](const std::string& reason) {
-      return joined("topic ", name.topic, " is decoded by schema ", name.id, reason, ". If that is wrong, ",
-                    readers_remedy(name, wording_));
-    };
+    std::string doubt;
     if (meaning.other_subject)
-      out.doubt = doubt(", which belongs to " + *meaning.other_subject);
+      doubt = ", which belongs to " + *meaning.other_subject;
     else if (const auto source = meaning.may_be_copied ? mirror_maker_source(name.topic) : std::nullopt)
-      out.doubt = doubt(" of this cluster, but MirrorMaker has copied records into it from "
-                        + pessoa::quoted(*source));
+      doubt = " of this cluster, but MirrorMaker has copied records here from " + pessoa::quoted(*source);
+    if (doubt.empty()) return out;
+    out.check_record = [name, doubt, wording = wording_](int32_t partition,
+                                                         int64_t offset) -> client::result<void> {
+      return client::with_remedy(
+          ec::wrong_cluster,
+          joined(describe_record(name, partition, offset), "the ", name.is_key ? "key" : "value",
+                 " could be misread by schema ", name.id, doubt),
+          (name.is_key ? joined("for binary keys, choose ",
+                                remedy_text(remedy_code::decoding_only_values, wording), "; or else ")
+                       : "")
+              + readers_remedy(name, wording));
+    };
     return out;
   }
 
@@ -158,8 +168,8 @@ public:
     return *found;
   }
 
-  client::result<void> announce_writer(const std::string& topic, int32_t id, const parsed_schema& /*schema*/,
-                                       const warning_handler& /*warn*/) override {
+  client::result<void> announce_writer(const std::string& topic, int32_t id,
+                                       const parsed_schema& /*schema*/) override {
     const auto meaning = find_meaning(*store_, {.id = id, .topic = topic});
     if (!meaning && is_outage(meaning.error())) return meaning.error();
     // The writer itself reports a topic that it cannot use.
@@ -177,7 +187,7 @@ public:
 private:
   static constexpr std::chrono::minutes copies_known_for{5};
 
-  // Another thread that asks meanwhile waits, so that its records do not pass without their warning.
+  // Another thread that asks meanwhile waits, so that its records do not pass unchecked.
   std::optional<std::string> mirror_maker_source(const std::string& topic) {
     const std::lock_guard lock{mutex_};
     if (!copies_found_at_ || pessoa::now() - *copies_found_at_ > copies_known_for) {
@@ -222,8 +232,8 @@ public:
     return other_->versions(subject);
   }
 
-  client::result<void> announce_writer(const std::string& topic, int32_t id, const parsed_schema& schema,
-                                       const warning_handler& warn) override {
+  client::result<void> announce_writer(const std::string& topic, int32_t id,
+                                       const parsed_schema& schema) override {
     const schema_name name{.id = id, .topic = topic};
     PESSOA_TRY(const auto meaning, find_own(name));
     if (meaning.is_store_empty || meaning.is_declared_foreign || agrees(meaning, schema)
@@ -232,9 +242,12 @@ public:
     if (meaning.is_topics_own) return conflict("", name, wording_);
     const auto noted =
         add_provenance(*own_, {{meaning.topic_id.empty() ? topic : meaning.topic_id, {{}, {id}, {}}}});
-    if (!noted)
-      warn(joined("readers without this registry could misread topic ", topic, " until somebody runs ",
-                  cited(command_for("schema trust", topic, "--off")), ": ", noted.error().message));
+    // A store with drawn ids never gets a small one, so its readers refuse these records anyway.
+    if (!noted && !(meaning.has_only_drawn_ids && id < drawn_ids_min))
+      return client::with_remedy(ec::wrong_cluster,
+                                 joined("readers without this registry could misread topic ", topic,
+                                        ", and that cannot be noted: ", noted.error().message),
+                                 "have somebody run " + cited(command_for("schema trust", topic, "--off")));
     return {};
   }
 

@@ -13,7 +13,7 @@ std::optional<std::string> schema_flags::find_contradiction() const {
 client::result<record_schemas> open_record_schemas(const schema_flags& flags, const client::cluster& cluster,
                                                    program::console& term, const std::string& target) {
   PESSOA_TRY(auto decoding, open_decoding(flags, cluster, term));
-  return open_encoding(std::move(decoding), flags, term, target);
+  return open_encoding(std::move(decoding), flags, target);
 }
 
 client::result<decoding_setup> open_decoding(const schema_flags& flags, const client::cluster& cluster,
@@ -24,12 +24,11 @@ client::result<decoding_setup> open_decoding(const schema_flags& flags, const cl
 }
 
 client::result<record_schemas> open_encoding(decoding_setup decoding, const schema_flags& flags,
-                                             program::console& term, const std::string& target) {
+                                             const std::string& target) {
   const auto source = decoding.source;
   if (!source) return record_schemas{};
   PESSOA_TRY(auto encoders, make_encoders(flags.encode, *source, target));
-  PESSOA_CHECK(
-      prepare_writing(encoders, *source, target, [&term](const std::string& text) { term.warn(text); }));
+  PESSOA_CHECK(prepare_writing(encoders, *source, target));
   return record_schemas{std::move(decoding), std::move(encoders)};
 }
 

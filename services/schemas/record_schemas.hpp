@@ -27,6 +27,6 @@ client::result<record_schemas> open_record_schemas(const schema_flags& flags, co
 client::result<decoding_setup> open_decoding(const schema_flags& flags, const client::cluster& cluster,
                                              program::console& term);
 client::result<record_schemas> open_encoding(decoding_setup decoding, const schema_flags& flags,
-                                             program::console& term, const std::string& target);
+                                             const std::string& target);
 
 } // namespace pessoa::schemas

@@ -80,11 +80,10 @@ client::result<topic_encoders> make_encoders(const encode_options& options, regi
 }
 
 client::result<void> prepare_writing(const topic_encoders& by, registry::schema_source& source,
-                                     const std::string& topic, const registry::warning_handler& warn) {
+                                     const std::string& topic) {
   for (const auto& encoder : {by.keys, by.values}) {
     if (!encoder) continue;
-    if (const auto warning = encoder->describe_unchecked()) warn(*warning);
-    if (!topic.empty()) PESSOA_CHECK(source.announce_writer(topic, encoder->id(), encoder->schema(), warn));
+    if (!topic.empty()) PESSOA_CHECK(source.announce_writer(topic, encoder->id(), encoder->schema()));
   }
   return {};
 }

@@ -43,8 +43,8 @@ struct topic_encoders {
 client::result<topic_encoders> make_encoders(const encode_options& options, registry::schema_source& source,
                                              const std::string& topic);
 
-// Before `topic` is written: warns of what is not checked, and calls schema_source::announce_writer() unless it is empty.
+// Before `topic` is written: calls schema_source::announce_writer() unless it is empty.
 client::result<void> prepare_writing(const topic_encoders& by, registry::schema_source& source,
-                                     const std::string& topic, const registry::warning_handler& warn);
+                                     const std::string& topic);
 
 } // namespace pessoa::schemas

@@ -2,6 +2,7 @@
 
 #include "schema/base/json_io.hpp"
 #include "schema/base/json_string.hpp"
+#include "schema/topic_config.hpp"
 #include "services/formats/csv_numbers.hpp"
 #include "services/formats/json_members.hpp"
 #include "services/formats/record_json.hpp"
@@ -120,15 +121,19 @@ client::result<void> encode_key(const registry::record_encoder& by, std::string_
 
 client::result<void> encode_string(const registry::record_encoder& by, std::string_view content,
                                    std::string& bytes) {
-  if (content.starts_with('{') || content.starts_with('[') || content == "null")
-    return encode_key(by, content, bytes);
+  if (content.starts_with('{') || content.starts_with('[') || content == "null") {
+    if (!encode_as_string(by, content, bytes)) return encode_key(by, content, bytes);
+    if (std::string as_json; !by.encode(content, as_json)) return {};
+    client::error why{ec::invalid_record,
+                      pessoa::quoted(content, 40)
+                          + " may be a string or the JSON in it, and the schema allows both"};
+    why.hint = "give the JSON without a string around it, or give 'pessoa produce' lines of JSON in a format "
+               "such as "
+               "'%k\\t%v\\n', where only strings have quotes";
+    return why;
+  }
   auto as_string = encode_as_string(by, content, bytes);
   return as_string || !json_io::is_valid(content) ? as_string : by.encode(content, bytes);
-}
-
-bool loses_null_string(const registry::record_encoder& by, std::string_view content) {
-  std::string bytes;
-  return content == "null" && by.encode(content, bytes).ok() && encode_as_string(by, content, bytes).ok();
 }
 
 client::result<void> encode_field_key(const registry::record_encoder& by, std::string_view content,

@@ -14,15 +14,10 @@ namespace pessoa::schemas {
 client::result<void> encode_key(const registry::record_encoder& by, std::string_view text,
                                 std::string& bytes);
 
-// The content of a JSON string. It may stand for itself, or hold JSON as `consume -f json` prints that.
+// The content of a JSON string. It may stand for itself, or hold JSON as `consume -f json` prints that. It is
+// refused if the schema allows both.
 client::result<void> encode_string(const registry::record_encoder& by, std::string_view content,
                                    std::string& bytes);
-
-// Whether encode_string() takes this content for null, although the schema would also take it as a string.
-bool loses_null_string(const registry::record_encoder& by, std::string_view content);
-inline constexpr const char* null_string_warning =
-    "a key or value \"null\" is encoded as null, although its schema also allows that string; a decoded "
-    "record prints both alike";
 
 // The content of a string in a key field. It is read as JSON only if the schema refuses the string.
 client::result<void> encode_field_key(const registry::record_encoder& by, std::string_view content,

@@ -70,6 +70,7 @@ class Open(SchemaWorld):
         texts = ['"123"', "123", '"hello"', '"null"', "null", r'"\"a\""', '"[1]"', TEA, json.dumps(TEA)]
         for topic in "from", "posted", "piped", "plain":
             self.ok("topic", "create", topic, "-p", "1")
+        self.ok("schema", "trust", "from")
         flags = "--encode=any", "--encode-keys=any"
         self.ok("produce", "from", *flags, "-f", r"%k\t%v\n", stdin="".join(f"{each}\t{each}\n" for each in texts).encode())
 
@@ -90,27 +91,25 @@ class Open(SchemaWorld):
         self.assertEqual(table.splitlines()[1].split(b",")[3], b"a")
 
     @long_test
-    def test_an_import_warns_of_the_string_null_and_of_empty_cells(self):
+    def test_an_import_refuses_the_string_null_and_warns_of_empty_cells(self):
         self.add_schema("orders-optional", ["null", "string"])
+        self.ok("schema", "trust", "orders")
         route = RECORDS + "encodeKeys=orders-optional"
         with self.subTest("null"):
-            self.assertIn("is encoded as null", str(self.api.call("POST", route, {"key": "null", "value": "a"})))
+            self.refused(self.api.request("POST", route, {"key": "null", "value": "a"}), 400, "allows both")
         with self.subTest("key field"):
             self.api.call("POST", route + "&keyField=name", {"name": "null"})
-            self.assertEqual(self.lines("decode=keys&offset=5")[0]["key"], '"null"')
+            self.assertEqual(self.lines("decode=keys&offset=4")[0]["key"], '"null"')
         self.assertIn("empty cells among numbers", str(self.api.call("POST", RECORDS + "format=csv&encode=false", b"a,b\n1,x\n,y\n")))
 
-    def test_an_id_of_another_topic_draws_a_warning_on_every_route(self):
+    def test_an_id_of_another_topic_is_not_decoded_until_the_topic_is_trusted(self):
         self.write("copy", [{"value": binary(self.order, 1, "tea")}], "-f", "json")
-        route, doubt = "topics/copy/records?decode=true", "belongs to orders-value.*starting the console with --registry.*schema trust copy"
-        page = self.api.get(route)
-        exported = self.api.request("GET", route + "&format=csv").headers["Pessoa-Warnings"]
-        followed = self.api.request("GET", route + "&follow=true&limit=1").json()["valueWarning"]
-        queried = self.api.call("POST", "query", {"statement": "SELECT id FROM copy", "decode": True})["warnings"]
-        for said in page["records"][0]["valueWarning"], page["warnings"], exported, followed, queried:
-            self.assertRegex(str(said), doubt)
+        route = "topics/copy/records?decode=true"
+        self.assertIn("belongs to orders-value", self.api.get(route)["records"][0]["valueError"])
+        queried = self.api.request("POST", "query", {"statement": "SELECT id FROM copy", "decode": True})
+        self.assertRegex(str(queried.json()["error"]), "belongs to orders-value.*starting the console with --registry.*schema trust copy")
         self.ok("schema", "trust", "copy")
-        self.until(lambda: self.api.get(route)["warnings"] == [], "the console has the declaration")
+        self.until(lambda: "valueError" not in self.api.get(route)["records"][0], "the console has the declaration")
 
     def test_an_encoded_record_loses_the_id_header_of_its_input(self):
         headers = [{"key": "__value_schema_id", "value": binary(self.name)}]
@@ -125,7 +124,7 @@ class Open(SchemaWorld):
         self.ok("schema", "require", "orders")
         body = [{"key": "k", "value": TEA}, {"key": "l", "value": None}]
         self.refused(self.api.request("POST", RECORDS, body[:1]), 400, "schema")
-        self.refused(self.api.request("POST", RECORDS + "encode=true", [*body, {"value": {"id": 1}}]), 400, "value of record 3 .*item")
+        self.refused(self.api.request("POST", RECORDS + "encode=true", [*body, {"value": {"id": 1}}]), 400, "record 3: the value .*item")
         self.refused(self.api.request("POST", RECORDS + "encode=missing", body), 404, "missing")
         self.refused(self.api.request("POST", RECORDS + "message=Order", body), 400, "needs encode")
         self.api.call("POST", RECORDS + "encode=true&encodeKeys=true", body)
@@ -133,9 +132,9 @@ class Open(SchemaWorld):
                          [(framed(self.name, avro("k")), framed(self.order, avro(LARGE, "tea"))), (framed(self.name, avro("l")), None)])
         self.api.call("POST", RECORDS + "encode=true", b"id,item\n7,8\n", {"Content-Type": "text/csv"})
         self.assertEqual(bytes_of(self.lines("offset=6")[0]["value"]), framed(self.order, avro(7, "8")))
-        self.ok("schema", "add", "loose", "-", "--type", "json", stdin=b'{"type": "object", "format": "order"}')
+        self.ok("schema", "add", "loose", "-", "--type", "json", stdin=b'{"type": "object", "format": "iri"}')
         self.ok("topic", "create", "free")
-        self.assertIn("not validated", self.api.call("POST", "topics/free/records?encode=loose", [{"value": {}}])["warnings"][0])
+        self.refused(self.api.request("POST", "topics/free/records?encode=loose", [{"value": {}}]), 400, "cannot be validated")
 
     def test_a_time_in_another_unit_needs_a_parameter(self):
         self.ok("schema", "add", "day", "-", "--type", "avro", stdin=b'{"type": "int", "logicalType": "date"}')

@@ -126,6 +126,7 @@ class ClientForms(RestWorld, RegistryWorld):
         self.api.register("s", '"long"')
         headers = [{"key": name, "value": "\0\0\0\0\1"} for name in ("__key_schema_id", "__value_schema_id", "other")]
         self.ok("produce", "t", "--create", "-f", "json", stdin=json.dumps({"key": "\2", "value": "\4", "headers": headers}).encode())
+        self.ok("schema", "trust", "t")
         printed = self.ok("consume", "t", "-e", "--decode", "-f", "json").json()
         self.assertEqual([each["key"] for each in printed["headers"]], ["other"])
 

@@ -45,6 +45,7 @@ class SchemaCommand(RegistryWorld):
         def choice(*types):
             return {"oneOf": [{"type": each} for each in types]}
 
+        self.ok("schema", "scales", "--set", "FREE")
         for kind, first, harmless, doubtful, words in (
                 ("avro", price(2), price(2, 12), price(3), b"R.price: one version has 3 digits"),
                 ("json", choice("integer", "null"), choice("integer", "null", "string"), choice("integer", "null", "number"), b"overlap")):

@@ -124,10 +124,11 @@ class Sinks(FileWorld):
 
 class Sources(FileWorld):
     @long_test
-    def test_a_json_schema_is_checked_as_far_as_it_can_be(self):
+    def test_a_json_schema_is_checked_wholly_or_refused(self):
         self.add_schema("orders-value", {"type": "object", "required": ["id"], "format": "order"}, extension="json")
         self.is_blocked(self.source([{}]), "cannot be encoded.*'id'")
-        self.assertIn("in: warning: records are not validated", self.catch_up(self.source([{"id": 1}])))
+        self.add_schema("loose", {"type": "string", "format": "iri"}, extension="json")
+        self.is_blocked(self.source(["a"], encode="loose"), "cannot be validated")
 
     @long_test
     def test_a_part_with_new_bytes_loses_its_id_header(self):
@@ -210,7 +211,7 @@ class Secured(SecuredWorld, RegistryWorld):
         self.ok("acl", "add", "ana", "all", "--topic", "orders")
         self.ok("acl", "add", "ana", "read", "--topic", "__pessoa_schemas")
         produce = ("produce", "orders", "--encode", "--registry", other.url, *login)
-        self.assertIn(b"pessoa schema trust orders --off", self.ok(*produce, stdin=b'{"id":1,"item":"tea"}').err)
+        self.fails(1, "pessoa schema trust orders --off", *produce, stdin=b'{"id":1,"item":"tea"}')
         self.ok("schema", "trust", "orders", "--off")
         self.assertNotIn(b"warning", self.ok(*produce, stdin=b'{"id":1,"item":"tea"}').err)
 
@@ -232,6 +233,8 @@ class Secured(SecuredWorld, RegistryWorld):
 
 
 class Postgres(CaptureWorld, RegistryWorld):
+    has_small_ids = False
+
     COLUMNS = "id bytea PRIMARY KEY, n bigint, price numeric(30,4), at timestamptz, local timestamp, day date, note text"
     ROW = avro_record("Row", id="bytes", n="long", price={"type": "bytes", "logicalType": "decimal", "precision": 30, "scale": 4},
                       at={"type": "long", "logicalType": "timestamp-micros"},

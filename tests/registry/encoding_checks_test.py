@@ -70,12 +70,7 @@ class EncodingChecks(RecordsWorld):
                 ({"prefixItems": [{"const": 1}], "items": False}, [1, 2], r"\[1\]", [1]))):
             self.add_schema(f"s{number}", schema, "--reference", "pay.json=pay", extension="json")
             self.fails(1, "does not fit.*" + pattern, "produce", "t", f"--encode=s{number}", stdin=json_lines([wrong]))
-            self.assertNotIn(b"not validated", self.ok("produce", "t", f"--encode=s{number}", stdin=json_lines([right])).err)
-
-    def test_a_keyword_that_cannot_be_judged_warns_and_refuses_nothing(self):
-        self.add_schema("t-value", {"not": {"pattern": "^(?=a)"}, "maxLength": 2}, extension="json")
-        self.assertIn(b"#/not: pattern", self.ok(*ENCODE, stdin=b'"b"').err)
-        self.fails(1, "2 characters", *ENCODE, stdin=b'"bbb"')
+            self.ok("produce", "t", f"--encode=s{number}", stdin=json_lines([right]))
 
     @long_test
     def test_formats_large_integers_and_spaces_are_judged_rightly(self):

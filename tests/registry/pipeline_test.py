@@ -1,4 +1,5 @@
 """pessoa streams run with --decode and --encode."""
+import base64
 import json
 import unittest
 
@@ -9,6 +10,8 @@ RUN = ("streams", "run", "app", "--from", "orders")
 
 
 class Streams(RecordsWorld):
+    has_small_ids = False
+
     def setUp(self):
         super().setUp()
         self.start()
@@ -40,7 +43,7 @@ class Streams(RecordsWorld):
         self.assertEqual(self.stored("app.dead"), [unknown, misfit])
 
     def test_a_rewritten_value_loses_its_id_header_and_a_kept_key_does_not(self):
-        header = framed(self.add_schema("numbers", '"long"'), b"").decode()
+        header = {"base64": base64.b64encode(framed(self.add_schema("numbers", '"long"'), b"")).decode()}
         headers = [{"key": name, "value": header} for name in ("__key_schema_id", "__value_schema_id")]
         self.ok("produce", "orders", "-f", "json", stdin=json.dumps({"key": "\2", "value": "\4", "headers": headers}).encode())
         self.work("copy", 1, *RUN, "--to", "copy", "--decode", "--value", "value + 5")

@@ -27,6 +27,7 @@ class Records(RecordsWorld):
 class Consume(Records):
     @long_test
     def test_an_empty_cell_does_not_change_how_later_cells_are_read(self):
+        self.ok("schema", "trust", "orders")
         answer = {"type": "enum", "name": "Answer", "symbols": ["TRUE", "FALSE"]}
         self.add_schema("orders-answers", avro_record("Row", n="int", e=["null", answer]))
         self.ok("produce", "orders", "-f", "csv", "--encode=orders-answers", stdin=b"n,e\n1,TRUE\n2,\n3,TRUE\n")
@@ -83,6 +84,7 @@ class Consume(Records):
         self.assertEqual(self.ok("consume", "orders", "--decode=values", "-o", "3", "-e").out, b"plain\n")
 
     def test_a_follower_finds_new_schemas_also_in_a_new_store(self):
+        self.ok("schema", "trust", "orders")
         reader = Running(self, "consume", "orders", "--decode")
         self.write("orders", framed(self.add_schema("other-value", '"long"'), b"\x0e"))
         reader.until(lambda: reader.out == b"7\n")
@@ -110,7 +112,7 @@ class Produce(Records):
         self.assertEqual(self.stored("orders"), [self.record("Porto", 7)] * len(inputs))
 
     @long_test
-    def test_the_string_null_is_kept_in_a_key_field_and_draws_a_warning_elsewhere(self):
+    def test_the_string_null_is_kept_in_a_key_field_and_refused_elsewhere(self):
         optional = self.add_schema("orders-optional", ["null", "string"])
         produce = "produce", "orders", "--encode-keys=orders-optional"
         self.ok(*produce, "-f", "csv", "--key-field", "name", stdin=b"name,n\nnull,1\n")
@@ -119,9 +121,8 @@ class Produce(Records):
             self.assertEqual([key for key, _ in self.stored("orders")], [framed(optional, b"\x02" + avro_string("null"))] * 2)
         record = b'{"key":"null","value":"null"}\n'
         for flag in "--encode-keys", "--encode":
-            ended = self.ok("produce", "orders", f"{flag}=orders-optional", "-f", "json", stdin=record * 2)
-            self.assertEqual(ended.err.count(b"as null"), 1)
-        self.assertNotIn(b"as null", self.ok("produce", "orders", "--encode-keys", "-f", "json", stdin=record).err)
+            self.fails(1, "allows both", "produce", "orders", f"{flag}=orders-optional", "-f", "json", stdin=record)
+        self.ok("produce", "orders", "--encode-keys", "-f", "json", stdin=record)
 
     def test_decoded_json_records_are_encoded_to_the_same_bytes(self):
         cases = {"avsc": ['"a"', '"12"', r'"\"a\""', '"{}"', '""', "12", "null", '{"base64":"AA=="}'],
@@ -133,11 +134,13 @@ class Produce(Records):
             flags = [f"--encode={kind}", f"--encode-keys={kind}"]
             self.ok("produce", f"{kind}1", *flags, "-f", r"%k\t%v\n", "-Z", "-",
                     stdin="".join(f"{each}\t{each}\n" for each in [*values, "-"]).encode())
+            self.ok("schema", "trust", f"{kind}1")
             self.ok("produce", f"{kind}2", *flags, "-f", "json", stdin=self.ok("consume", f"{kind}1", "--decode", "-e", "-f", "json").out)
             self.assertEqual(self.stored(f"{kind}2"), self.stored(f"{kind}1"))
             self.assertEqual(self.stored(f"{kind}2")[-1], (None, None))
 
     def test_the_schema_types_the_cells_of_a_table(self):
+        self.ok("schema", "trust", "orders")
         self.add_schema("avro", avro_record("Row", zip="string", count="int", paid="boolean", weight=["null", "double"],
                                             tags={"type": "array", "items": "int"}))
         self.add_schema("proto", 'syntax = "proto3"; message Other {} message Row { string zip = 1; int32 count = 2; bool paid = 3; '
@@ -151,13 +154,11 @@ class Produce(Records):
             self.fails(1, "line 4: the value cannot be encoded.*count", "produce", "orders", "-f", "csv", *flags,
                        stdin=table + b"1,1.5,true,,[]\n")
 
-    def test_warnings_say_what_is_encoded_and_what_is_not_validated(self):
-        self.add_schema("loose", {"type": "object", "format": "order"}, "--type", "json")
-        self.assertIn(b"not validated", self.ok("produce", "orders", "--encode=loose", stdin=b"{}\n").err)
+    def test_a_json_file_with_an_object_on_each_line_needs_no_format(self):
         with open(self.path("orders.json"), "w") as file:
             file.write('{"id":1,"shop":"Porto"}\n')
-        said = self.ok("produce", "orders", "--encode", self.path("orders.json")).err
-        self.assertEqual((b"each line of orders.json is encoded" in said, b"not validated" in said), (True, False))
+        self.ok("produce", "orders", "--encode", self.path("orders.json"))
+        self.assertEqual(self.consume(), '{"id":1,"shop":"Porto"}\n')
 
     def test_a_bad_line_ends_the_input(self):
         lines = json_lines([{"id": 1, "shop": "Porto"}, {"id": 2, "shop": 5}, {"id": 3, "shop": "Porto"}])

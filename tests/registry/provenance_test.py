@@ -184,34 +184,35 @@ class Provenance(MirrorWorld, RegistryWorld):
         self.add_schema("payments-value", PAYMENT)
         self.ok("restore", self.path("saved"), "--no-schemas")
         self.ok("produce", "orders", stdin=DATA)
-        self.assertIn(b"belongs to payments-value", self.ok(*READ, "-o", "1").err)
+        self.fails(1, "belongs to payments-value", *READ, "-o", "1")
 
-    def test_a_producers_id_that_belongs_to_another_topic_draws_a_warning(self):
+    def test_a_producers_id_that_belongs_to_another_topic_is_refused(self):
         self.add_schema("payments-value", PAYMENT)
         self.ok("produce", "orders", "--create", stdin=DATA)
-        self.assertRegex(self.ok(*READ).err, b"belongs to payments-value.*schema trust orders")
+        self.fails(1, "(?s)belongs to payments-value.*schema trust orders", *READ)
         self.ok("schema", "trust", "orders")
         self.assertNotIn(b"belongs", self.ok(*READ).err)
 
     @long_test
-    def test_an_id_that_the_topics_own_subject_lacks_draws_a_warning(self):
+    def test_an_id_that_the_topics_own_subject_lacks_is_refused(self):
         self.add_schema("shop.Payment", PAYMENT)
         self.ok("produce", "orders", "--create", stdin=DATA)
         self.assertNotIn(b"warning", self.ok(*READ).err)
         self.add_schema("orders-value", ORDER)
-        self.assertRegex(self.ok(*READ).err, b"belongs to shop.Payment.*--registry")
+        self.fails(1, "(?s)belongs to shop.Payment.*--registry", *READ)
         self.register_at_source()
         self.assertEqual(self.ok(*READ, *self.source_registry()).out, ORDERED)
 
-    def test_a_topic_that_mirror_maker_has_filled_draws_a_warning(self):
+    def test_a_topic_that_mirror_maker_has_filled_is_refused(self):
         self.add_schema("shop.Payment", PAYMENT)
         for topic in "orders", "refunds", "kafka.refunds":
             self.ok("produce", topic, "--create", stdin=DATA)
         keys = [json.dumps(["MirrorSourceConnector", {"cluster": "kafka", "partition": 0, "topic": each}])
                 for each in ("orders", "refunds")] + ["[", '["MirrorSourceConnector",1]']
         self.produce("mm2-offsets.kafka.internal", [{"key": key, "value": '{"offset":0}'} for key in keys], "--create", "-f", "json")
-        for topic, warns in ("orders", True), ("refunds", False), ("kafka.refunds", True):
-            self.assertEqual(b"MirrorMaker has copied records into it from 'kafka'" in self.ok("consume", topic, *READ[2:]).err, warns)
+        for topic in "orders", "kafka.refunds":
+            self.fails(1, "MirrorMaker has copied records here from 'kafka'", "consume", topic, *READ[2:])
+        self.ok("consume", "refunds", *READ[2:])
         self.ok("schema", "trust", "orders")
         self.assertNotIn(b"warning", self.ok(*READ).err)
 

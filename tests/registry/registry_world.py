@@ -20,6 +20,13 @@ def framed(schema_id, data):
 
 
 class RegistryWorld(World):
+    has_small_ids = True  # as the stores of earlier releases have, whose ids can be mistaken for each other
+
+    def setUp(self):
+        super().setUp()
+        if self.has_small_ids:
+            self.env["PESSOA_FIRST_SCHEMA_ID"] = "1"
+
     def add_schema(self, subject, schema, *flags, extension="avsc"):
         """Registers a text, or the JSON of anything else, with `pessoa schema add`, and returns its id."""
         file = pathlib.Path(self.path(f"schema.{extension}"))

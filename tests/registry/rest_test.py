@@ -34,6 +34,7 @@ class Scales(RestWorld):
 
         self.node = self.start()
         api = self.start_registry()
+        self.ok("schema", "scales", "--set", "free")
         self.assertEqual([api.register("s", price(2)), api.register("s", price(3))], [1, 2])
         self.assertRegex(Path(self.path("registry.log")).read_text(), "warning: version 2 of subject 's' changes Order.price")
         self.assertEqual(self.ok("schema", "scales", "--set", "fixed").out, b"FIXED\n")

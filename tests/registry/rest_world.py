@@ -31,6 +31,10 @@ class Registry(Console):
 
 
 class RestWorld(ConsoleWorld):
+    def setUp(self):
+        super().setUp()
+        self.env["PESSOA_FIRST_SCHEMA_ID"] = "1"
+
     def start_registry(self, *flags, tls=None):
         log = self.enterContext(open(self.path("registry.log"), "ab"))
         process = self.spawn("registry", "--listen", "127.0.0.1:0", *flags, stdout=subprocess.PIPE, stderr=log)

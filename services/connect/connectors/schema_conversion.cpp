@@ -118,7 +118,7 @@ public:
     PESSOA_TRY(const auto* by, encoders_of(written.topic));
     if (!written_topics_.contains(written.topic)) {
       PESSOA_CHECK(open());
-      if (const auto done = schemas::prepare_writing(*by, *source_, written.topic, warning_printer()); !done)
+      if (const auto done = schemas::prepare_writing(*by, *source_, written.topic); !done)
         return unreadable(done.error());
       written_topics_.insert(written.topic);
     }

@@ -12,6 +12,7 @@
 #include <algorithm>
 #include <charconv>
 #include <cmath>
+#include <span>
 
 namespace pessoa::registry::avro {
 
@@ -336,6 +337,40 @@ private:
     return write(*of.branches[index], value, at);
   }
 
+  // An object with one member may name its branch, as in Avro's own JSON.
+  static std::optional<size_t> find_named_branch(const type& of, const json_value& value, place at) {
+    if (value.is != json_kind::object || value.children.size() != 1 || at.spelled != spelling::record)
+      return std::nullopt;
+    const auto found = std::ranges::find(of.branches, value.children[0].name, &type::name);
+    return found == of.branches.end() ? std::nullopt
+                                      : std::optional{static_cast<size_t>(found - of.branches.begin())};
+  }
+
+  // Whether no later branch fits as well as this one, whose data is kept. A number means the same in each plain type.
+  bool is_only_fit(const type& of, size_t index, suits pass, const json_value& value, place at) {
+    if (!checks_.constraints || at.spelled != spelling::record) return true;
+    const auto is_plain_number = [](const type& each) {
+      return each.logical == logical_kind::none
+             && (each.is == kind::int32 || each.is == kind::int64 || each.is == kind::float32
+                 || each.is == kind::float64);
+    };
+    const auto& taken = *of.branches[index];
+    const auto end = data_.size();
+    for (const auto* other : std::span{of.branches}.subspan(index + 1)) {
+      ++steps_;
+      if (suitability(*other, value, at.spelled) != pass
+          || (is_plain_number(taken) && is_plain_number(*other)))
+        continue;
+      const bool fits = write(*other, value, at);
+      data_.resize(end);
+      if (is_stopped_) return false;
+      if (fits)
+        return stop(joined("the value fits both ", taken.name, " and ", other->name,
+                           " of its union; name one, as in {\"", taken.name, "\":VALUE}"));
+    }
+    return true;
+  }
+
   // If no branch fits, the fault is that of the one which got furthest.
   bool choice(const type& of, const json_value& value, place at) {
     if (const auto known = chosen_.find({&of, &value}); known != chosen_.end())
@@ -354,7 +389,12 @@ private:
         if (!fits && furthest && fault_.depth() <= furthest->depth()) continue;
         taken = i;
         if (!fits) furthest = fault_;
+        if (fits && !is_only_fit(of, i, pass, value, at)) return false;
       }
+    if (const auto named = fits ? std::nullopt : find_named_branch(of, value, at)) {
+      data_.resize(begin);
+      return branch(of, *named, value.children[0], at.inner()) || fault_.in_member(value.children[0].name);
+    }
     if (!furthest) return fits || mismatch(of, value);
     if (!value.children.empty()) chosen_[{&of, &value}] = taken;
     if (!fits) fault_ = std::move(*furthest);

@@ -48,7 +48,7 @@ using located_faults = std::vector<located_fault>;
 // Of records that a format could store, but that are probably wrong.
 struct record_checks {
   bool time_units = false;
-  bool constraints = false; // of a JSON Schema
+  bool constraints = false; // of a JSON Schema; and in Avro, that only one branch of a union fits
   remedy_wording wording = remedy_wording::command;
   located_faults* faults = nullptr; // a refusal appends to it, in the order of its message
 };

@@ -214,6 +214,7 @@ private:
     if (json.is != kind::object) refuse(whole, "a JSON Schema is an object, true or false");
     const place at{json, enter(json, outer, whole), whole};
     if (const auto wrong = wrong_keyword(json, at.in.version); !wrong.empty()) refuse(whole, wrong);
+    note_unsupported(at, &at.in != &outer);
     whole.has_default = at["default"] != nullptr;
     add_anchors(at);
     add_members(at, "definitions");
@@ -235,6 +236,16 @@ private:
     whole.is = node::kind::all_of;
     whole.parts = std::move(parts);
     return &whole;
+  }
+
+  void note_unsupported(const place& at, bool begins_resource) {
+    const auto note = [&](const char* what) { graph_.unsupported.push_back(at.whole.path() + ": " + what); };
+    const auto* dialect = at.json.find("$schema");
+    if (at.json.find("$vocabulary")) note("$vocabulary");
+    if (dialect && dialect->text.find("//json-schema.org/") == std::string::npos)
+      note("a $schema of another dialect");
+    if (begins_resource && at["$ref"] && at.in.version <= draft::v7)
+      note("$id beside $ref, in a draft up to 7");
   }
 
   // The resource of the schema's own keywords.

@@ -72,6 +72,7 @@ struct schema_graph {
   std::string normal_form;
   // The normal forms of all documents if the target of a dynamic reference depends on the way to it; otherwise empty.
   std::string dynamic_text;
+  std::vector<std::string> unsupported; // the places whose meaning validators differ on, as "PATH: KEYWORD"
 };
 
 // Error: invalid_argument.

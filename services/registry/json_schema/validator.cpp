@@ -6,6 +6,7 @@
 #include "schema/base/utf8.hpp"
 #include "services/registry/formats/json_text.hpp"
 #include "services/registry/formats/value_fault.hpp"
+#include "services/registry/json_schema/string_formats.hpp"
 #include "services/registry/json_schema/value_rules.hpp"
 
 // valijson wraps these in std::optional while their iterators are incomplete. Without these lines nlohmann would then
@@ -236,7 +237,7 @@ std::string explain_faults(const ValidationResults& faults, located_faults* loca
 
 class validator::translation {
 public:
-  explicit translation(const schema_graph& graph) {
+  explicit translation(const schema_graph& graph) : unchecked(graph.unsupported) {
     root = translated(graph.root);
     if (!graph.dynamic_text.empty()) {
       unchecked.emplace_back("#: any keyword, because of dynamic references");
@@ -244,9 +245,6 @@ public:
     }
     for (size_t next = 0; next < reached_.size(); ++next) // it grows
       translate(*reached_[next]);
-    spread_leniency();
-    for (const auto* schema : reached_)
-      add_exclusions(*schema);
   }
 
   const Subschema* root = nullptr;
@@ -258,16 +256,12 @@ private:
     if (schema == nullptr) return nullptr;
     const auto [found, is_new] = subschemas_.try_emplace(schema->meaning);
     if (is_new) reached_.push_back(schema->meaning);
-    if (present_ != nullptr) users_[schema->meaning].push_back(present_);
     return &found->second;
   }
 
   void add(const rule::Constraint& constraint) { subschemas_.at(present_).addConstraint(constraint); }
 
-  void leave_out(std::string_view keyword) {
-    unchecked.push_back(joined(present_->path(), ": ", keyword));
-    lenient_.insert(present_);
-  }
+  void leave_out(std::string_view keyword) { unchecked.push_back(joined(present_->path(), ": ", keyword)); }
 
   static const node* child(const node& schema, const char* keyword) {
     return schema.own && schema.own->other_schemas.contains(keyword) ? schema.own->other_schemas.at(keyword)
@@ -282,15 +276,19 @@ private:
     add(combination);
   }
 
+  static uint64_t count_of(const exact_number& limit) {
+    const auto digits = limit.text();
+    uint64_t count = UINT64_MAX;
+    if (digits.find('e') == digits.npos) std::from_chars(digits.data(), digits.data() + digits.size(), count);
+    return count;
+  }
+
   template <class Limit>
   void add_limit(const char* keyword, void (Limit::*set)(uint64_t)) {
     const auto found = present_->own->bounds.find(keyword);
     if (found == present_->own->bounds.end()) return;
-    const auto digits = found->second.limit.text();
-    uint64_t count = UINT64_MAX;
-    if (digits.find('e') == digits.npos) std::from_chars(digits.data(), digits.data() + digits.size(), count);
     Limit limit;
-    (limit.*set)(count);
+    (limit.*set)(count_of(found->second.limit));
     add(limit);
   }
 
@@ -301,6 +299,8 @@ private:
       translated(part);
     if (schema.is == node::kind::all_of) add_combination<rule::AllOfConstraint>();
     if (schema.is == node::kind::any_of) add_combination<rule::AnyOfConstraint>();
+    if (schema.is == node::kind::one_of) add_combination<rule::OneOfConstraint>();
+    add_conditions(schema);
     if (!schema.own) return;
     add_limit("minLength", &rule::MinLengthConstraint::setMinLength);
     add_limit("maxLength", &rule::MaxLengthConstraint::setMaxLength);
@@ -313,7 +313,21 @@ private:
     add_items(*schema.own);
     for (const auto* keyword : {"unevaluatedProperties", "unevaluatedItems"})
       if (child(schema, keyword) != nullptr) leave_out(keyword);
-    if (schema.own->other_values.contains("format")) leave_out("format");
+    if (schema.own->other_values.contains("format"))
+      add_format(json_io::parse<nlohmann::json>(schema.own->other_values.at("format")).get<std::string>());
+  }
+
+  void add_format(const std::string& name) {
+    const auto fits = compile_format(name);
+    if (!fits) leave_out("format " + name);
+    if (!fits || !*fits) return;
+    add(plugged_rule{
+        [fits = *fits, name](const Adapter& value, const value_place& place, ValidationResults* faults) {
+          if (!value.isString() || fits(value.getString())) return true;
+          if (faults != nullptr)
+            faults->pushError(place, joined(in_quotes(value.getString()), " is not in the format ", name));
+          return false;
+        }});
   }
 
   void add_values(const node& schema) {
@@ -379,38 +393,31 @@ private:
     if (rules.other_values.contains("uniqueItems")) add(plugged_rule{has_unique_items});
     const auto* wanted = child(*present_, "contains");
     if (wanted == nullptr) return;
-    const auto least = rules.bounds.at("minContains").limit.text();
-    if (least != "0" && least != "1") leave_out("minContains");
-    if (rules.bounds.contains("maxContains")) leave_out("maxContains");
-    rule::ContainsConstraint contains;
-    contains.setSubschema(translated(wanted));
-    if (least != "0") add(contains);
+    const auto least = count_of(rules.bounds.at("minContains").limit);
+    const auto most =
+        rules.bounds.contains("maxContains") ? count_of(rules.bounds.at("maxContains").limit) : UINT64_MAX;
+    add(plugged_rule{[schema = translated(wanted), least,
+                      most](const Adapter& value, const value_place& place, ValidationResults* faults) {
+      if (!value.isArray()) return true;
+      uint64_t count = 0;
+      for (const auto& item : static_cast<const json_adapter&>(value).getArray())
+        count += valijson::Validator{}.validate(*schema, item, nullptr) ? 1 : 0;
+      if (count >= least && count <= most) return true;
+      if (faults != nullptr)
+        faults->pushError(
+            place, joined(count, " items fit the schema of contains, and at ",
+                          count < least ? joined("least ", least, " must") : joined("most ", most, " may")));
+      return false;
+    }});
   }
 
-  void spread_leniency() {
-    for (std::vector<const node*> open(lenient_.begin(), lenient_.end()); !open.empty();) {
-      const auto* next = open.back();
-      open.pop_back();
-      for (const auto* user : users_[next])
-        if (lenient_.insert(user).second) open.push_back(user);
-    }
-  }
-
-  // These keywords refuse a value because another schema takes it, so that one must not take too much.
-  void add_exclusions(const node& schema) {
-    present_ = &schema;
-    const auto is_exact = [this](const node* part) {
-      return part != nullptr && !lenient_.contains(part->meaning);
-    };
-    if (schema.is == node::kind::one_of)
-      std::ranges::all_of(schema.parts, is_exact) ? add_combination<rule::OneOfConstraint>()
-                                                  : add_combination<rule::AnyOfConstraint>();
-    if (schema.own && is_exact(schema.own->negated)) {
+  void add_conditions(const node& schema) {
+    if (schema.own && schema.own->negated != nullptr) {
       rule::NotConstraint negation;
       negation.setSubschema(translated(schema.own->negated));
       add(negation);
     }
-    if (!is_exact(child(schema, "if"))) return;
+    if (child(schema, "if") == nullptr) return;
     rule::ConditionalConstraint condition;
     condition.setIfSubschema(translated(child(schema, "if")));
     condition.setThenSubschema(translated(child(schema, "then")));
@@ -421,8 +428,6 @@ private:
   Subschema anything_;
   std::map<const node*, Subschema> subschemas_;
   std::vector<const node*> reached_;
-  std::map<const node*, std::vector<const node*>> users_;
-  std::set<const node*> lenient_; // may take values that they should refuse
   const node* present_ = nullptr;
 };
 

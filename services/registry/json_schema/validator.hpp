@@ -20,7 +20,7 @@ public:
 
   // Requires: JSON within nesting_max. Error: invalid_record, with the path.
   [[nodiscard]] result<void> check(std::string_view json, located_faults* located = nullptr) const;
-  // See parsed_schema::unchecked_constraints(). No record is refused for these.
+  // See parsed_schema::unchecked_constraints(). With any, check() may err in both directions.
   [[nodiscard]] const std::vector<std::string>& unchecked() const;
 
 private:

@@ -175,6 +175,7 @@ outcome<int32_t> choose_id(const store_view& store, const registration& request,
   }
   if (const auto before = newest_equal(store, request.subject, wanted, true)) return before->id;
   if (const auto ids = store.cache.ids_equal_to(store.state, wanted); !ids.empty()) return ids.back();
+  if (store.state.schemas().empty()) return request.first_id;
   if (store.state.highest_id() < INT32_MAX) return store.state.highest_id() + 1;
   return refusal{refusal_code::not_permitted,
                  "The highest id is in use: choose a free one, in the mode IMPORT"};

@@ -16,6 +16,9 @@ struct decision {
   std::vector<step> steps = {}; // empty: nothing changes
 };
 
+// A store draws its first id from here on. Other registries count from 1, so no record of theirs has such an id.
+inline constexpr int32_t drawn_ids_min = 1 << 24;
+
 struct registration {
   std::string subject;
   schema_text schema;
@@ -23,7 +26,8 @@ struct registration {
   bool normalizes = false;                      // see leeway::normalized
   bool is_forced = false;                       // it need not be compatible
   std::vector<set_provenance> earlier_records =
-      {}; // stored with the first schema: see find_earlier_records()
+      {};               // stored with the first schema: see find_earlier_records()
+  int32_t first_id = 1; // for a store without schemas
 };
 struct registered {
   int32_t id = 0, version = 0;

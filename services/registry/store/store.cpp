@@ -10,6 +10,9 @@
 
 #include <utility>
 
+#include <charconv>
+#include <cstdlib>
+
 namespace pessoa::registry {
 
 namespace {
@@ -29,6 +32,18 @@ refusal change_timed_out(const std::string& why) {
 }
 
 // Random, so that writers who have collided do not collide again.
+outcome<int32_t> choose_first_id() {
+  constexpr uint64_t choices = 1U << 30U;
+  const char* variable = std::getenv("PESSOA_FIRST_SCHEMA_ID");
+  const std::string_view given = variable != nullptr ? variable : "";
+  if (given.empty())
+    return drawn_ids_min + static_cast<int32_t>(client::current_runtime().random().below(choices));
+  int32_t id = 0;
+  if (std::from_chars(given.begin(), given.end(), id).ptr == given.end() && id > 0) return id;
+  return refusal{refusal_code::not_permitted,
+                 "PESSOA_FIRST_SCHEMA_ID is not a number from 1 to 2147483647: correct or unset it"};
+}
+
 void back_off() { sleep_for(client::current_runtime().random().below(10'000) * 1us); }
 
 refusal stored_but(const std::string& done, const std::string& subject, refusal why) {
@@ -120,7 +135,9 @@ outcome<> store::commit(const std::string& subject,
   }
 }
 
-outcome<registered> store::add(const registration& request) {
+outcome<registered> store::add(const registration& wanted) {
+  auto request = wanted;
+  PESSOA_TRY(request.first_id, choose_first_id());
   PESSOA_TRY(
       const auto done,
       write([&](const store_view& view) { return decide_registration(view, request); }, request.subject));

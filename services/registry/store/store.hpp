@@ -71,7 +71,7 @@ public:
   }
 
   // These two write the decisions of rules.hpp, and then call update_guard().
-  outcome<registered> add(const registration& request);
+  outcome<registered> add(const registration& wanted);
   outcome<std::vector<int32_t>> remove(const std::string& subject, std::optional<int32_t> version,
                                        bool permanent);
 

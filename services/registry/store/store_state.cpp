@@ -90,7 +90,7 @@ bool store_state::validates_new_schemas(const std::string& name) const {
 }
 
 bool store_state::has_fixed_scales(const std::string& name) const {
-  return subject(name).has_fixed_scales.value_or(subject("").has_fixed_scales.value_or(false));
+  return subject(name).has_fixed_scales.value_or(subject("").has_fixed_scales.value_or(true));
 }
 
 int32_t store_state::id_of_guid(const std::string& guid) const {

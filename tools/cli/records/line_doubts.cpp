@@ -1,5 +1,6 @@
 #include "tools/cli/records/line_doubts.hpp"
 
+#include "schema/base/json_io.hpp"
 #include "schema/base/text.hpp"
 #include "services/formats/document_sniffer.hpp"
 #include "services/formats/json_members.hpp"
@@ -36,6 +37,7 @@ error two_readings(std::string_view finding) {
 
 result<void> check_lines_are_meant(const std::filesystem::path& file, const formats::record_input& input,
                                    std::string_view first_line, bool keeps_bytes) {
+  if (!keeps_bytes && json_io::is_valid(first_line)) return {}; // the schema decides
   if (const auto kind = find_kind(file, first_line, input.unread_text()))
     return two_readings(kind == document_kind::json
                             ? "this looks like a JSON document; -f jsonl stores each of its objects"

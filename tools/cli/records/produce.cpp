@@ -202,8 +202,6 @@ private:
             const program::interrupts& signals) {
     if (input.count() == 1 && o_.format->is(formats::input_format::syntax::csv)) begin_table(name, input);
     auto admitted = loader_.admit(from);
-    if (loader_.has_lost_null() && !std::exchange(warned_of_null_, true))
-      term_.warn(schemas::null_string_warning);
     if (admitted && (!*admitted || (o_.rate && !await_turn(signals)))) return;
     ++records_;
     const auto sent = admitted ? hand_over(**admitted) : admitted.error();
@@ -232,7 +230,6 @@ private:
   uint64_t records_ = 0;
   uint64_t bytes_ = 0;
   steady::time_point first_;
-  bool warned_of_null_ = false;
   bool warned_of_bytes_ = false;
   bool last_record_refused_ = false;
   bool read_to_the_end_ = false;

@@ -231,7 +231,7 @@ int run_statement(program::console& term, const sql_options& o, program::command
         is_new_refusal ? query.error() : report_failed_start(*cluster, target, continuous, query.error());
     return has_valid_text ? program::fail_at_runtime(term, why) : program::fail(term, why);
   }
-  const auto schemas = schemas::open_encoding(*decoding, o.schemas, term, target.value_or(""));
+  const auto schemas = schemas::open_encoding(*decoding, o.schemas, target.value_or(""));
   if (!schemas)
     return program::fail(term, report_failed_start(*cluster, target, continuous, schemas.error()));
   for (const auto& encoder : {schemas->encoders.keys, schemas->encoders.values})

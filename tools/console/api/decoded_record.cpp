@@ -6,7 +6,7 @@
 namespace pessoa::console {
 
 // Records that cannot be decoded do not end a request, so each would ask again, and wait as long as the first.
-// So it remembers recent failures, and also the source's doubts.
+// So it remembers recent failures.
 class request_decoder::request_source final : public registry::schema_source {
 public:
   explicit request_source(std::shared_ptr<registry::schema_source> source) : source_(std::move(source)) {}
@@ -17,7 +17,6 @@ public:
     for (const auto& key : {id, every_id})
       if (const auto known = failures_.find(key); known != failures_.end()) return known->second;
     auto found = source_->find(id);
-    if (found && !found->doubt.empty()) doubts[id] = found->doubt;
     if (found) return found;
     if (failures_.empty()) forget_at_ = std::chrono::steady_clock::now() + remembered_for;
     const bool is_of_id = found.error().code == ec::not_found || registry::is_bad_record(found.error());
@@ -29,8 +28,7 @@ public:
     return source_->latest(subject);
   }
 
-  std::map<registry::schema_name, std::string> doubts;
-  std::vector<std::string> warnings; // the decoder's, which has the doubts among them
+  std::vector<std::string> warnings; // the decoder's
 
 private:
   static constexpr std::chrono::seconds remembered_for{3};
@@ -47,8 +45,6 @@ void append_part_members(std::string& out, std::string_view name, const decoded_
   if (!part.schema_guid.empty()) out += joined(",\"", name, "SchemaGuid\":\"", part.schema_guid, '"');
   if (part.failure)
     out += joined(",\"", name, "Error\":", program::print(program::json(part.failure->message)));
-  if (!part.warning.empty())
-    out += joined(",\"", name, "Warning\":", program::print(program::json(part.warning)));
 }
 
 } // namespace
@@ -88,8 +84,6 @@ decoded_part request_decoder::decode_part(const registry::record_part& part, std
   registry::schema_name name;
   if ((!out.is_decoded && !out.failure) || !read_schema_name(part, name)) return out;
   out.schema_guid = name.guid;
-  if (const auto doubt = source_->doubts.find(name); out.is_decoded && doubt != source_->doubts.end())
-    out.warning = doubt->second;
   return out;
 }
 

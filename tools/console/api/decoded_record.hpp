@@ -11,7 +11,6 @@ struct decoded_part {
   std::optional<client::error> failure; // it has kept its bytes; of record_decoder::decode()
   bool is_decoded = false;
   std::string schema_guid = {}; // if it has one in place of an id
-  std::string warning = {};     // its id may be another registry's
 
   [[nodiscard]] bool is_json() const { return is_decoded; }
 };

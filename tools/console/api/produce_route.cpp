@@ -88,7 +88,7 @@ bool has_raw_body(const request& from) {
             });
 }
 
-client::result<schemas::topic_encoders> find_encoders(const call& c, warning_list& warnings) {
+client::result<schemas::topic_encoders> find_encoders(const call& c) {
   PESSOA_TRY(const bool has_literal_times, flag_parameter(c.http, "literalTimes"));
   const schemas::encode_options options{
       subject_parameter(c.http, "encode"), subject_parameter(c.http, "encodeKeys"),
@@ -97,8 +97,7 @@ client::result<schemas::topic_encoders> find_encoders(const call& c, warning_lis
   if (!options.any()) return schemas::topic_encoders{};
   auto made = schemas::make_encoders(options, *c.schema_source(), c.name());
   if (!made) return made;
-  PESSOA_CHECK(schemas::prepare_writing(*made, *c.schema_source(), c.name(),
-                                        [&](const std::string& text) { warnings.push_back(text); }));
+  PESSOA_CHECK(schemas::prepare_writing(*made, *c.schema_source(), c.name()));
   return made;
 }
 
@@ -217,8 +216,7 @@ client::result<void> end_atomic_write(client::producer& producer,
 reply produce_records(const call& c) {
   PESSOA_TRY(const auto settings, parse_load_settings(c.http));
   PESSOA_TRY(const bool is_atomic, flag_parameter(c.http, "atomic"));
-  warning_list of_schemas;
-  PESSOA_TRY(const auto encoders, find_encoders(c, of_schemas));
+  PESSOA_TRY(const auto encoders, find_encoders(c));
   PESSOA_TRY(const auto topic,
              c.caller->cluster.topic(c.name())); // a slip in the URL must not create a topic
   // The producer would wait for a promotion until its timeout, and might store the records long after the request.
@@ -233,9 +231,7 @@ reply produce_records(const call& c) {
     ++count;
     return {};
   };
-  PESSOA_TRY(auto warnings, for_each_posted_record(c.http, settings, check));
-  if (loader.has_lost_null()) warnings.emplace_back(schemas::null_string_warning);
-  warnings.insert(warnings.end(), of_schemas.begin(), of_schemas.end());
+  PESSOA_TRY(const auto warnings, for_each_posted_record(c.http, settings, check));
   if (count == 0)
     return {ec::invalid_argument, R"(the body has no record, such as {"key":"42","value":"paid"})"};
 
@@ -265,8 +261,7 @@ reply produce_records(const call& c) {
 reply append_records(const call& c) {
   PESSOA_TRY(auto settings, parse_load_settings(c.http));
   settings.key = c.names[1];
-  warning_list warnings;
-  PESSOA_TRY(const auto encoders, find_encoders(c, warnings));
+  PESSOA_TRY(const auto encoders, find_encoders(c));
   PESSOA_TRY(const auto topic, c.caller->cluster.topic(c.name()));
   load::record_loader loader{settings, c.caller->cluster, topic, encoders};
   std::vector<client::record> records;
@@ -276,9 +271,7 @@ reply append_records(const call& c) {
     records.push_back(client::to_record(loaded->encoded));
     return {};
   };
-  PESSOA_TRY(const auto of_input, for_each_posted_record(c.http, settings, collect));
-  warnings.insert(warnings.end(), of_input.begin(), of_input.end());
-  if (loader.has_lost_null()) warnings.emplace_back(schemas::null_string_warning);
+  PESSOA_TRY(const auto warnings, for_each_posted_record(c.http, settings, collect));
   auto key = c.names[1];
   if (encoders.keys) PESSOA_CHECK(schemas::encode_key(*encoders.keys, c.names[1], key));
   return append_to_key(c, key, std::move(records), warnings);

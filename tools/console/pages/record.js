@@ -60,7 +60,6 @@ function viewer(title, part, stored, decoded, fileName) {
       h('div.segments', Object.keys(views).map(name => button(name, () => show(name), 'small', {'aria-pressed': String(name === view)}))),
       isText && copyButton(data), button('Download', () => download(raw, fileName), 'quiet.small')),
     error && notice('warn', 'It cannot be decoded', error),
-    decoded[part + 'Warning'] && notice('warn', decoded[part + 'Warning']),
     h(view === 'Hex' ? 'pre.hex' : 'pre', {tabindex: 0}, views[view]()));
   show(Object.keys(views)[0]);
   return box;

@@ -82,7 +82,6 @@ class Reading {
         if (records.length > 0) this.heldBack = null;
         lines.filter(line => line.deleted).forEach(line => this.remarks.add(`The list has ${line.deleted.message}.`));
         this.countBad(bad.length, bad[0]?.badRecord);
-        lines.flatMap(line => [line.keyWarning, line.valueWarning]).filter(Boolean).forEach(text => this.remarks.add(text));
         this.rows = [...records.reverse(), ...this.rows].slice(0, ROWS_MAX);
       }
       return 'done';
