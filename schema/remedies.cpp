@@ -30,8 +30,6 @@ constexpr remedy_row remedy_rows[] = {
    .command = "to store each object as a value, give --key-field NAME, or -f jsonl for no key",
    .console = "to store each object as a value, give a key field, or the format jsonl for no key", .connector = ""},
   {.code = remedy_code::store_gaps_as_null, .command = "-Z '' stores them as null", .console = "an empty null text stores them as null"},
-  {.code = remedy_code::choose_totals, .command = "give --totals skip to leave such rows out, or --totals keep",
-   .console = "set totals to skip to leave such rows out, or to keep"},
   {.code = remedy_code::choose_number_columns,
    .command = "-Z '' makes empty cells null, and --number-column chooses the columns with numbers",
    .console = "an empty null text makes empty cells null, and numberColumn chooses the columns with numbers"},

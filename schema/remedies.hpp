@@ -24,7 +24,6 @@ enum class remedy_code : uint8_t {
   store_objects_as_values,
   store_gaps_as_null,
   choose_number_columns,
-  choose_totals,
   // -- schemas and queries ---
   accept_literal_times,
   name_no_other_registry,

@@ -172,8 +172,9 @@ column_advice advise_on_columns(std::vector<surveyed_column> columns, const colu
   if (doubtful == nullptr || given.style.decimal_mark) return out;
   if (way_to_convert.empty()) way_to_convert = "To convert them, add" + advice.flag_lines(with_null_words);
   out.refusal = fmt::format(
-      "the numbers in column {} may be fractions or thousands. {}\n  {} alone leaves them as they are",
-      name_with_example(*doubtful), way_to_convert, option_text("--decimal-mark", given.wording, "point"));
+      "the numbers in column {} may be fractions or thousands. {}\n  {} {} leaves them as they are",
+      name_with_example(*doubtful), way_to_convert, option_text("--decimal-mark", given.wording, "point"),
+      given.numbers ? "without " + option_text("--numbers", given.wording) : "alone");
   return out;
 }
 

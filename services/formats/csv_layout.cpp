@@ -167,6 +167,15 @@ bool names_figures(const csv_reading& reading, size_t at) {
   return false;
 }
 
+// A comment, or a sentence above a row that has no space behind its delimiters.
+bool reads_as_title(const csv_row& first, const csv_row& second) {
+  const auto is_spaced = [](const csv_row& row) {
+    return row.cells.size() > 1 && row.cells[1].text.starts_with(' ');
+  };
+  return first.cells[0].text.starts_with("# ")
+         || (is_spaced(first) && !is_spaced(second) && !second.cells.back().quoted);
+}
+
 // A later row that may be the header, with titles above it.
 std::optional<size_t> find_rival_header(const csv_reading& reading) {
   const auto& rows = reading.rows;
@@ -176,7 +185,9 @@ std::optional<size_t> find_rival_header(const csv_reading& reading) {
     const bool stands_apart =
         rows[at].after_empty_row && !rows[at + 1].after_empty_row && has_numbers(rows[at + 1]);
     if (names_figures(reading, at)
-        || (at == second && (stands_apart || (reading.matching == 0 && rows[at].filled > 1))))
+        || (at == second
+            && (stands_apart || reads_as_title(rows[reading.header], rows[at])
+                || (reading.matching == 0 && rows[at].filled > 1))))
       return at;
   }
   return std::nullopt;

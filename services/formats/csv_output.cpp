@@ -43,8 +43,8 @@ bool could_begin_formula(std::string_view text, size_t index) {
 
 void append_csv_cell(std::string& out, std::string_view text, csv_cells style) {
   const bool is_guarded = style == csv_cells::guarded;
-  // Semicolons and tabs separate cells in some locales.
-  const bool is_quoted = text.empty() || text.find_first_of(",;\t\"\r\n") != std::string_view::npos
+  // Semicolons, tabs and bars separate the cells of other tables.
+  const bool is_quoted = text.empty() || text.find_first_of(",;\t|\"\r\n") != std::string_view::npos
                          || text.front() == ' ' || text.back() == ' ';
   if (is_quoted) out += '"';
   if (is_guarded && could_be_formula(text)) out += '\'';

@@ -74,6 +74,7 @@ result<bool> csv_parser::parse_row(std::string_view& text, bool last) {
     return csv_error(quote_line_,
                      "a quoted cell has no closing quote; add it, or check that the file is complete");
   state_ = state::between_rows;
+  row_.lacks_line_end = true;
   return true;
 }
 

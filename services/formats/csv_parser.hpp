@@ -27,6 +27,7 @@ struct csv_cell {
 struct csv_row {
   uint64_t line = 0; // of its first byte, from 1
   std::vector<csv_cell> cells;
+  bool lacks_line_end = false;
   // The number of cells up to the last one that is not blank; 0 for an empty row.
   [[nodiscard]] size_t width() const;
 };

@@ -94,7 +94,8 @@ result<bool> csv_table::next_data_row(std::string_view& text, bool last) {
     }
     if (!repeats_header(row)) return true;
     if (!std::exchange(warned_of_repeated_header_, true))
-      warnings_.push_back(fmt::format("line {} repeats the header; such rows are skipped", row.line));
+      warnings_.push_back(fmt::format("line {} repeats the header; such rows are skipped, unless you give {}",
+                                      row.line, option_text("--notes", options_.wording, "keep")));
   }
 }
 
@@ -105,8 +106,7 @@ result<std::optional<json_record>> csv_table::parse_record(std::string_view& tex
       PESSOA_TRY(const bool has_row, next_data_row(text, last));
       if (!has_row && last && held_) PESSOA_CHECK(leave_out(std::exchange(held_, {})->line, verdict::totals));
       if (!has_row) return std::optional<json_record>{};
-      waiting_ = summaries_ ? summaries_->judge(parser_.row(), std::exchange(follows_empty_row_, false))
-                            : verdict::record;
+      waiting_ = summaries_->judge(parser_.row(), std::exchange(follows_empty_row_, false));
     }
     if (const auto held = std::exchange(held_, {})) {
       if (waiting_ != verdict::note) {
@@ -116,7 +116,7 @@ result<std::optional<json_record>> csv_table::parse_record(std::string_view& tex
       PESSOA_CHECK(leave_out(held->line, verdict::totals));
     }
     const auto kind = *std::exchange(waiting_, {});
-    if (kind == verdict::record) {
+    if (kind == verdict::record || policy_for(kind) == totals_policy::keep) {
       PESSOA_TRY(auto record, to_record(parser_.row()));
       return std::optional{std::move(record)};
     }
@@ -127,13 +127,25 @@ result<std::optional<json_record>> csv_table::parse_record(std::string_view& tex
   }
 }
 
+totals_policy csv_table::policy_for(summary_finder::verdict kind) const {
+  return (kind == summary_finder::verdict::note ? options_.notes : options_.totals)
+      .value_or(totals_policy::refuse);
+}
+
 result<void> csv_table::leave_out(uint64_t line, summary_finder::verdict kind) {
-  const auto* what = kind == summary_finder::verdict::note ? "a note or a broken row" : "a row of totals";
-  if (options_.totals != totals_policy::skip)
-    return csv_error(line, fmt::format("this looks like {}; {}", what,
-                                       remedy_text(remedy_code::choose_totals, options_.wording)));
-  if (!std::exchange(warned_of_totals_, true))
-    warnings_.push_back(fmt::format("line {} looks like {}; such rows are skipped", line, what));
+  constexpr size_t named_rows_max = 20;
+  const bool is_note = kind == summary_finder::verdict::note;
+  const auto* what = is_note ? "a note or a broken row" : "a row of totals";
+  const auto option = [&](std::string_view value) {
+    return option_text(is_note ? "--notes" : "--totals", options_.wording, value);
+  };
+  if (policy_for(kind) != totals_policy::skip)
+    return csv_error(line, fmt::format("this looks like {}; give {} to leave such rows out, or {}", what,
+                                       option("skip"), option("keep")));
+  if (++skipped_rows_ <= named_rows_max)
+    warnings_.push_back(
+        fmt::format("line {} looks like {}, and is skipped{}", line, what,
+                    skipped_rows_ == named_rows_max ? "; further such lines are not named" : ""));
   return {};
 }
 
@@ -186,7 +198,7 @@ result<void> csv_table::read_header(const csv_row& row) {
     if (!header_[i].empty()) set_name(i, header_[i]);
   for (const auto column : layout_.unnamed_columns)
     invent_name(column);
-  if (options_.totals != totals_policy::keep) summaries_.emplace(header_.size());
+  summaries_.emplace(header_.size());
   PESSOA_CHECK(find_flagged_columns(row.line));
   if (auto& title = layout_.first_title) {
     auto cell = std::find_if(title->cells.begin(), title->cells.end(), [](auto& c) { return !c.blank(); });
@@ -242,6 +254,7 @@ bool csv_table::repeats_header(const csv_row& row) const {
   if (header_.size() < 2 || row.width() != header_.size()) return false;
   if (!options_.column_names.empty() && !has_records_ && spells_names(row, header_))
     return !options_.has_no_header;
+  if (options_.notes == totals_policy::keep) return false;
   for (size_t i = 0; i < header_.size(); ++i)
     if (column_name(row.cells[i]) != header_[i]) return false;
   return true;

@@ -59,6 +59,7 @@ private:
   [[nodiscard]] bool repeats_header(const csv_row& row) const;
   [[nodiscard]] bool is_empty(const csv_row& row) const;
   result<bool> next_data_row(std::string_view& text, bool last);
+  [[nodiscard]] totals_policy policy_for(summary_finder::verdict kind) const;
   result<void> leave_out(uint64_t line, summary_finder::verdict kind);
   [[nodiscard]] column_advice advise() const;
   result<json_record> to_record(const csv_row& row);
@@ -71,7 +72,7 @@ private:
   std::vector<size_t> unnamed_columns_;
   std::vector<column_state> columns_;
   std::optional<size_t> key_column_;
-  std::optional<summary_finder> summaries_;        // unless such rows are kept
+  std::optional<summary_finder> summaries_;        // once there is a header
   std::optional<csv_row> held_;                    // totals, unless a record follows
   std::optional<summary_finder::verdict> waiting_; // of the parser's row, while the held one goes first
   uint64_t record_line_ = 0;
@@ -81,7 +82,7 @@ private:
   bool has_records_ = false;
   bool follows_empty_row_ = false;
   bool warned_of_repeated_header_ = false;
-  bool warned_of_totals_ = false;
+  size_t skipped_rows_ = 0;
   bool warned_of_gaps_ = false;
   std::vector<std::string> warnings_;
   std::vector<std::string> advice_; // the last that was given

@@ -121,6 +121,7 @@ result<input_format> input_format::choose(const std::optional<input_format>& giv
            {"--decimal-mark", options.style.decimal_mark.has_value()},
            {"--currency", !options.style.currencies.empty()},
            {"--totals", options.totals.has_value()},
+           {"--notes", options.notes.has_value()},
            {"--exact-cells", options.has_exact_cells}})
     if (is_given && !(given && given->is(syntax::csv)))
       return error{ec::invalid_argument, joined(option(flag), " needs ", text(remedy_code::format_csv))};

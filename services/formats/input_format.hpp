@@ -27,6 +27,7 @@ struct input_options {
   std::vector<declared_column> declared = {}; // of csv: their cells must have the type, or be empty for null
   number_style style = {};                    // of csv
   std::vector<std::string> column_names = {}; // of csv; then only `header_line` is a header, and is skipped
+  std::optional<totals_policy> notes = {};    // of csv
   std::optional<totals_policy> totals = {};   // of csv
   bool has_no_header = false; // of csv with `column_names`: the first row is a record, whatever it looks like
   bool has_exact_cells = false;  // of csv: the apostrophes of an export stay

@@ -86,7 +86,9 @@ constexpr auto known_input_options = std::to_array<input_option>({
      "NAME=FORMAT, such as 'day=DD.MM.YYYY HH24:MI': store this CSV column as dates or times; may be "
      "repeated"},
     {"--totals", "totals", one, set_parsed<&input_options::totals, parse_totals_policy>,
-     "keep, skip or refuse a row of CSV that looks like totals or a note (refuse)"},
+     "keep, skip or refuse a row of CSV that looks like a row of totals (refuse)"},
+    {"--notes", "notes", one, set_parsed<&input_options::notes, parse_totals_policy>,
+     "keep, skip or refuse a row of CSV that looks like a note, or is cut off (refuse)"},
     {"--exact-cells", "exactCells", none, nullptr,
      "Keep the apostrophes with which an export guards CSV cells that look like formulas",
      &input_options::has_exact_cells},

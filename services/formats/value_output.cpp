@@ -134,11 +134,13 @@ std::optional<std::string> csv_writer::part_text(const placed_record& placed, ch
 result<void> csv_writer::append_row(std::string& out, const placed_record& placed) {
   PESSOA_ASSERT(has_header_, placed.at.value());
   PESSOA_TRY(const auto fields, fields_of(*placed.record));
+  const auto begin = out.size();
   for (const auto& column : columns_) {
     auto text = column.verb == 0 ? field_text(fields, column.name) : part_text(placed, column.verb);
     if (!text) text = null_text_;
-    // Readers skip an empty line.
-    if (text || columns_.size() == 1) append_csv_cell(out, text.value_or(""), style_);
+    // Readers skip a row that has only commas.
+    const bool ends_empty_row = &column == &columns_.back() && out.size() - begin + 1 == columns_.size();
+    if (text || ends_empty_row) append_csv_cell(out, text.value_or(""), style_);
     out += &column == &columns_.back() ? '\n' : ',';
   }
   return {};

@@ -1,4 +1,4 @@
-// Turns records into rows. What fits no column goes into `_rest`, in the shape of the record; see misfits.hpp. Pure.
+// Turns records into rows. A value that fits no column goes into `_rest`, in the shape of the record; see misfits.hpp. Pure.
 #pragma once
 
 #include "services/lake/record_resolver.hpp"

@@ -28,6 +28,12 @@ size_t batch_limit_of(const client::topic_info& topic) {
   return setting == topic.config.end() ? message_bytes_max : std::stoull(setting->second);
 }
 
+client::error unfit_record(std::string message) {
+  client::error why{ec::invalid_record, std::move(message)};
+  why.hint = "correct the input there";
+  return why;
+}
+
 client::result<void> naming_part(const char* part, client::result<void> encoded) {
   if (encoded) return encoded;
   auto why = encoded.error();
@@ -80,13 +86,11 @@ client::result<void> record_loader::check_timestamp(const formats::input_record&
   const bool is_like_seconds = time.value() >= 100'000'000 && time.value() < 100'000'000'000;
   const bool is_too_fine = time.value() >= 100'000'000'000'000;
   if (!(is_like_seconds || is_too_fine) || settings_.has_literal_times || from.exported_partitions) return {};
-  return {
-      ec::invalid_record,
-      fmt::format(
-          "timestamp {} looks like {}; convert it to milliseconds since 1970, or {} to store it as it is{}",
-          time.value(), is_like_seconds ? "seconds" : "microseconds or nanoseconds",
-          remedy_text(remedy_code::accept_literal_times, settings_.input.wording),
-          is_like_seconds ? " (" + program::format_time(time) + ")" : "")};
+  return unfit_record(fmt::format(
+      "timestamp {} looks like {}; convert it to milliseconds since 1970, or {} to store it as it is{}",
+      time.value(), is_like_seconds ? "seconds" : "microseconds or nanoseconds",
+      remedy_text(remedy_code::accept_literal_times, settings_.input.wording),
+      is_like_seconds ? " (" + program::format_time(time) + ")" : ""));
 }
 
 client::record_ref record_loader::complete(const formats::input_record& from) {
@@ -139,10 +143,10 @@ client::result<void> record_loader::check_fit(const client::record_ref& record) 
             fmt::format("the topic has no partition {}, only {}; name another, or none", *record.partition,
                         partitions_ == 1 ? "0" : fmt::format("0 to {}", partitions_ - 1))};
   if (needs_keys_ && !record.key)
-    return {ec::invalid_record, "the record has no key, and the topic keeps the newest record of each key "
-                                "(cleanup.policy): give it one, "
-                                "such as by "
-                                    + formats::option_text("--key-field", settings_.input.wording)};
+    return unfit_record("the record has no key, and the topic keeps the newest record of each key "
+                        "(cleanup.policy): give it one, "
+                        "such as by "
+                        + formats::option_text("--key-field", settings_.input.wording));
   if (record.headers.size() > headers_per_record_max)
     return {ec::message_too_large, fmt::format("a record with {} headers", record.headers.size())};
   record_view view{timestamp{0}, bytes_of(record.key), bytes_of(record.value), {}};

@@ -62,6 +62,14 @@ std::optional<std::string> find_unexpected_subject(const store_state& state, int
   return versions.front().subject;
 }
 
+// A restored or mirrored topic has a new id, and the declaration was made under its former one.
+bool is_vouched_for(const store_state& state, const client::topic_info& topic) {
+  return state.provenance_of(topic.id).is_trusted.has_value()
+         || std::ranges::any_of(topic.origins, [&](const client::topic_origin& each) {
+              return state.provenance_of(each.id).is_trusted == true;
+            });
+}
+
 client::result<stored_meaning> find_meaning(store& schemas, const schema_name& name) {
   // A GUID follows from the schema's text, so it means the same everywhere.
   PESSOA_TRY(const auto topic, topic_or_name(schemas.cluster(), name.id != 0 ? name.topic : ""));
@@ -81,7 +89,7 @@ client::result<stored_meaning> find_meaning(store& schemas, const schema_name& n
     out.foreign_records = find_foreign_records(state, id, topic, store_topic);
     out.differing_records = find_differing_records(state.provenance_of(topic.id), id, topic);
     out.is_topics_own = is_of_topic(state, id, topic.name);
-    if (id < drawn_ids_min && !state.provenance_of(topic.id).is_trusted) {
+    if (id < drawn_ids_min && !is_vouched_for(state, topic)) {
       out.other_subject = find_unexpected_subject(state, id, name);
       out.may_be_copied = state.about(id).origin != id_origin::imported;
     }

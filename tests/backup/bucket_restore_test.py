@@ -17,7 +17,7 @@ SCHEMA = b'{"type": "record", "name": "Order", "fields": [{"name": "id", "type":
 class BucketRestore(RestoreWorld):
     def test_an_id_that_the_bucket_has_missed_decodes_nothing_until_it_is_trusted(self):
         self.new_cluster()
-        self.ok("schema", "add", "names", "-", "--type", "avro", stdin=b'"string"')
+        self.ok("schema", "add", "names", "-", "--type", "avro", stdin=b'"string"', env={"PESSOA_FIRST_SCHEMA_ID": "1"})
         self.ok("produce", "orders", "--create", "-p", "0", stdin=b"\0\0\0\0\1\2a\n\0\0\0\0\2\2\n")
         self.await_uploads("orders", "__pessoa_schemas")
         self.new_cluster()

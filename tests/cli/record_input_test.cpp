@@ -160,8 +160,7 @@ TEST_CASE("input: JSON comes in the encoding of its mark", "[cli][input]") {
   CHECK_THAT(*before_damage[1].value, Contains("not UTF-16, or is damaged"));
   CHECK_THAT(*read_all("json", wide(u"\ufeff{}", false) + "x", piece).back().value,
              Contains("within a character") || Contains("no \"value\""));
-  CHECK_THAT(*read_all("json", std::string{"\xff\xfe\0\0{\0\0", 7}, piece).back().value,
-             Contains("UTF-32"));
+  CHECK_THAT(*read_all("json", std::string{"\xff\xfe\0\0{\0\0", 7}, piece).back().value, Contains("UTF-32"));
 }
 
 TEST_CASE("input: JSON records may lie in an array, over lines, or behind old line ends", "[cli][input]") {

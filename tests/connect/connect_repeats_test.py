@@ -71,6 +71,9 @@ class Repeats(CaptureWorld):
     def worker_for_sums(self):
         return self.spawn([BINARY, *(word for word in STREAM if word != "-e"), "--to", "sums"])
 
+    def log_sink(self, condition="", **more):
+        return self.sink(table="log", select='*, NULL AS _key FROM changes("shop.t")' + condition, **more)
+
     def file_sink(self):
         return {"sink.lines": {"type": "file", "topics": ["shop.t"], "directory": self.path("lines"), "format": "values"}}
 
@@ -79,7 +82,7 @@ class Repeats(CaptureWorld):
                       for line in path.read_text().splitlines())
 
     def test_sinks_and_aggregates_get_each_row_once_through_migrations(self):
-        sinks = {**self.sink(table="log"), **self.file_sink(), "sink.table": self.sink()["sink.copy"]}
+        sinks = {**self.log_sink(), **self.file_sink(), "sink.table": self.sink()["sink.copy"]}
         self.catch_up(sinks)
         self.worker_for_sums()
         self.migrate()
@@ -106,8 +109,8 @@ class Repeats(CaptureWorld):
         self.fails(1, "no earlier record", *STREAM)
         self.assertEqual(self.worker_for_sums().process.wait(PATIENCE), 1)
         self.is_blocked(self.file_sink(), "no earlier record")
-        self.is_blocked(self.sink(table="log"), "no earlier record")
-        self.catch_up(self.sink(table="log", repeated_rows="keep"))
+        self.is_blocked(self.log_sink(), "no earlier record")
+        self.catch_up(self.log_sink(repeated_rows="keep"))
         self.assertEqual(self.sql("SELECT id FROM log ORDER BY 1"), ["1", "2"])
 
     @long_test
@@ -136,15 +139,15 @@ class Repeats(CaptureWorld):
             self.assertEqual(json.loads(self.fails(1, repeat, *WORK, "--", "cat").out)["id"], 3)
             self.assertEqual(self.jobs("--repeated-rows", "skip"), [])
         with self.subTest("sinks"):
-            self.is_blocked(self.sink(table="log", repeated_rows="stop"), repeat)
-            self.catch_up(self.sink(table="log", repeated_rows="skip"))
+            self.is_blocked(self.log_sink(repeated_rows="stop"), repeat)
+            self.catch_up(self.log_sink(repeated_rows="skip"))
             self.assertEqual(self.sql("SELECT id FROM log ORDER BY 1"), ["1", "2", "3"])
 
     @long_test
     def test_readers_stop_if_they_could_not_use_the_earlier_record(self):
         self.migrate()
         self.fails(1, "no earlier record", *STREAM, "--sum", "w=value->>'w'")
-        self.is_blocked(self.sink(table="log", where="value->>'w' > 0"), "no earlier record")
+        self.is_blocked(self.log_sink(" WHERE w > 0"), "no earlier record")
 
     @long_test
     def test_readers_go_on_after_migrations_that_rewrite_the_table(self):
@@ -159,7 +162,7 @@ class Repeats(CaptureWorld):
 
     @long_test
     def test_a_running_sink_notices_a_new_primary_key(self):
-        self.worker(self.config(self.sink(table="log")))
+        self.worker(self.config(self.log_sink()))
         self.until(lambda: len(self.sql("TABLE log")) == 2, "the first rows")
         self.sql("ALTER TABLE log ADD PRIMARY KEY (id); ALTER TABLE t ADD w int DEFAULT 7")
         self.catch_up(self.source())

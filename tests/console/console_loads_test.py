@@ -22,7 +22,10 @@ DOUBTFUL = {
     "units": ("shop,amount\n,thousands\nPorto,5\nFaro,6\n", "--header-line 2 --columns shop,amount", SHOPS),
     "totals without a label": (BODY + ",11\n", "--totals skip", SHOPS),
     "totals in Portuguese": (BODY + "Soma,11\n", "--totals skip", SHOPS),
-    "totals above a note": (BODY + "All shops,11\n\nSource: our tills,\n", "--totals skip", SHOPS),
+    "subtotals": ("shop,amount\nPorto,5\nNorth Total,5\nFaro,6\nSouth Total,6\nTotal 2026,11\n", "--totals skip", SHOPS),
+    "a note": (BODY + "Source: our tills\n(2 rows),\n", "--notes skip", SHOPS),
+    "cut off": (BODY + "Lag", "--notes skip", SHOPS),
+    "title above text": ("Shops, March\nshop,city\nNorte,Porto\n", "--header-line 2", [{"shop": "Norte", "city": "Porto"}]),
     "totals of other rows": (BODY + "Total,50\n", "--totals skip", SHOPS),
     "a firm": (BODY + "Total,50\n", "--totals keep", [*SHOPS, {"shop": "Total", "amount": "50"}]),
     "thousands": ("shop;amount\nPorto;1.234\nFaro;2.500\n", "--number-column amount --decimal-mark comma",
@@ -40,6 +43,7 @@ PLAIN = {
                        [{"id": "1", "column3": "5", "column3_": ""}, {"id": "2", "column3": "6", "column3_": "late"}]),
     "a sum by chance": (BODY + "Lagos,11\nBeja,1\n", [*SHOPS, {"shop": "Lagos", "amount": "11"}, {"shop": "Beja", "amount": "1"}]),
     "counted days": ("day,n\n2026-01-01,1\n2026-01-02,2\n2026-01-03,3\n", [{"day": f"2026-01-0{n}", "n": n} for n in "123"]),
+    "Cyrillic": ("a,b\nx,Центр\ny,Мира 7\n", [{"a": "x", "b": "Центр"}, {"a": "y", "b": "Мира 7"}]),
     "UTF-32": (BODY.encode("utf-32"), SHOPS),
 }
 
@@ -79,10 +83,24 @@ class Loads(ConsoleWorld):
                 self.fails(1, re.escape(flags), "produce", "t", "-f", "csv", self.save(content))
                 self.fails(1, re.escape(flags), "produce", "t", "-f", "csv", stdin=as_bytes(content))
                 said = " ".join(f"{name}={value}" for name, value in parameters_for(flags))
-                self.refused(self.post(content), 400, "set totals to skip" if "totals" in flags else re.escape(said))
+                self.refused(self.post(content), 400, re.escape(said))
                 self.ok("produce", "t", "-f", "csv", *shlex.split(flags), self.save(content))
                 self.assertEqual(self.post(content, parameters_for(flags)).status, 200)
                 self.assertEqual(self.new_values(), values * 2)
+
+    def test_totals_and_notes_are_skipped_apart(self):
+        table = self.save(BODY + "All shops,11\n\nSource: our tills,\n")
+        self.fails(1, "line 4: .*--totals skip", "produce", "t", "-f", "csv", table)
+        self.fails(1, "line 6: .*--notes skip", "produce", "t", "-f", "csv", "--totals", "skip", table)
+        self.ok("produce", "t", "-f", "csv", "--totals", "skip", "--notes", "skip", table)
+        self.assertEqual(self.new_values(), SHOPS)
+
+    def test_an_export_keeps_rows_of_nulls_and_cells_with_bars(self):
+        for objects, flags in ([{"a": None, "b": None}, {"a": "x", "b": None}], ("-Z", "")), ([{"a": "x|y"}] * 3, ()):
+            self.ok("produce", "t", "-f", "jsonl", stdin=json.dumps(objects).encode())
+            exported = self.ok("consume", "t", "-e", "-o", str(self.seen), "-f", "csv").out
+            self.ok("produce", "t", "-f", "csv", *flags, stdin=exported)
+            self.assertEqual(self.new_values(), objects * 2)
 
     def test_a_plain_table_needs_no_option(self):
         for name, (content, values) in PLAIN.items():
@@ -124,7 +142,7 @@ class Loads(ConsoleWorld):
         objects = [{name: "".join(draw.choices(pieces, k=draw.randrange(5))) for name in ("a", "'=b")} for _ in range(3000)]
         self.ok("produce", "t", "-f", "jsonl", stdin="".join(json.dumps(each) + "\n" for each in objects).encode())
         self.assertEqual(self.new_values(), objects)
-        table = ("--delimiter", ",", "--header-line", "1", "--totals", "keep")
+        table = ("--delimiter", ",", "--header-line", "1", "--totals", "keep", "--notes", "keep")
         for form, exporting, loading in (("csv", (), table), ("csv", ("--exact-cells",), (*table, "--exact-cells")),
                                          ("jsonl", (), ()), ("json", (), ())):
             with self.subTest((form, exporting)):

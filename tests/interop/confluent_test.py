@@ -63,7 +63,7 @@ class Confluent(Broker):
         for codec in CODECS:
             with self.subTest(codec=codec):
                 topic = self.topic(codec, 3)
-                self.ok("produce", topic, "-z", codec, stdin=b"\n".join(LINES))
+                self.ok("produce", topic, "-f", "%v\\n", "-z", codec, stdin=b"\n".join(LINES))
                 self.assertEqual(sorted(m.value() for m in self.read(topic, 3)), sorted(LINES))
 
     def test_an_idempotent_producer_delivers_once_and_in_order(self):

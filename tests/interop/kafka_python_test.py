@@ -68,7 +68,7 @@ class KafkaPython(Broker):
         for codec in CODECS:
             with self.subTest(codec=codec):
                 topic = self.topic(codec)
-                self.ok("produce", topic, "-z", codec, "-H", "h=1", stdin=b"\n".join(LINES))
+                self.ok("produce", topic, "-f", "%v\\n", "-z", codec, "-H", "h=1", stdin=b"\n".join(LINES))
                 read = self.rest(self.consumer(topic))
                 self.assertEqual([r.value for r in read], LINES)
                 self.assertEqual({(r.key, tuple(r.headers)) for r in read}, {(None, (("h", b"1"),))})

@@ -46,7 +46,7 @@ class Both(Broker):
         for codec, number in CODECS.items():
             with self.subTest(codec=codec):
                 topic = self.topic(codec)
-                self.ok("produce", topic, "-z", codec, "-k", "K", "-H", "a=1", "-H", "b=2", stdin=TEXT)
+                self.ok("produce", topic, "-f", "%v\\n", "-z", codec, "-k", "K", "-H", "a=1", "-H", "b=2", stdin=TEXT)
                 read = self.kcat_read(topic)
                 self.assertEqual(values(read), LINES)
                 self.assertEqual({record.key for record in read}, {b"K"})
@@ -75,7 +75,7 @@ class Both(Broker):
         text = b"\n".join(lines) + b"\n"
         for codec in ("none", "zstd"):
             topic = self.topic("native-" + codec)
-            self.ok("produce", topic, "-z", codec, stdin=text)
+            self.ok("produce", topic, "-f", "%v\\n", "-z", codec, stdin=text)
             self.assertEqual(self.kcat("-C", "-t", topic, "-e", "-q"), text)
             topic = self.topic("kcat-" + codec)
             self.kcat("-P", "-t", topic, "-z", codec, stdin=text)

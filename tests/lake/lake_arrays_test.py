@@ -14,7 +14,7 @@ class Arrays(LakeWorld):
                                   ALTER TABLE t REPLICA IDENTITY FULL;
                                   INSERT INTO t VALUES (1, '{vip,"new york",NULL}', '{1.5}'), (2, '[0:0]={a}', '{{1},{2}}')""")
         self.catch_up({"source.db": {"type": "postgres", "url": server.url("postgres"), "tables": ["t"], "topic": "{table}"}})
-        self.fill("t")
+        self.fill("t", "-c", "keep_misfits=true")
         self.assertEqual(self.types("t"), {"id": "int", "tags": "list<string>", "prices": "list<decimal(5, 2)>"})
         plain, odd = sorted(self.rows("t"), key=lambda row: row["id"])
         self.assertEqual((plain["tags"], plain["prices"], plain["_rest"]), (["vip", "new york", None], [Decimal("1.50")], None))

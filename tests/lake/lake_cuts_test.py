@@ -11,7 +11,7 @@ SEED = int(os.environ.get("PESSOA_SEED", "1"))
 ACCOUNTS = 40
 
 
-class Cuts(LakeWorld, CaptureWorld):
+class Cuts(LakeWorld, CaptureWorld):  # type: ignore[misc]  # rows() is that of the lake
     def open_accounts(self, count):
         self.sql(f"""DROP TABLE t; CREATE TABLE t (id int PRIMARY KEY, balance int, moves int, note text);
                      ALTER TABLE t REPLICA IDENTITY FULL;
@@ -44,7 +44,8 @@ class Cuts(LakeWorld, CaptureWorld):
             wanted = 8 + (len(self.metadata("shop_t")[0]["snapshots"]) if fault else 0)
             self.until(lambda: self.total("shop_t") and len(self.metadata("shop_t")[0]["snapshots"]) >= wanted, f"it goes on after {fault}")
         writer.process.kill()
-        self.until(lambda: sum(row["moves"] for row in self.rows("shop_t")) == int(self.sql("SELECT sum(moves) FROM t")[0]), "it is current")
+        self.until(lambda: sum(row["moves"] for row in self.rows("shop_t")) == int(self.sql("SELECT sum(moves) FROM t")[0]),
+                   "it is current")
         self.assertEqual(sink.stop(), 0)
         states = self.states()
         self.assertEqual({total for total, _ in states}, {100 * ACCOUNTS}, f"seed {SEED}")

@@ -87,7 +87,8 @@ TEST_CASE("lake: a time fits a column only with its kind of zone", "[lake]") {
   CHECK(stored(date, R"("infinity")") == "-");
 }
 
-TEST_CASE("lake: an inferred type holds all values, or with keep_misfits those of the commonest kind", "[lake]") {
+TEST_CASE("lake: an inferred type holds all values, or with keep_misfits those of the commonest kind",
+          "[lake]") {
   CHECK(inferred({"9", "10"}) == "long");
   CHECK(inferred({"9", "121.50"}) == "decimal(38,9)");
   CHECK(inferred({"9", "0.30000000000000004"}) == "double");

@@ -10,14 +10,15 @@ from registry_world import STORE, avro_record, framed
 FORMATS = {
     "date": (["2028-02-29"], ["2027-02-29", "2027-1-9", "2027-01-09\n", "2027-01-09T00:00:00Z"]),
     "date-time": (["2027-01-09T18:00:00.5+01:00", "2016-12-31t23:59:60z"], ["2027-01-09T18:00:00", "2027-01-09 24:00:00Z"]),
-    "time": (["18:00:00Z"], ["18:00", "18:60:00Z"]),
+    "time": (["18:00:00Z", "00:29:60+00:30"], ["18:00", "18:60:00Z", "22:59:60Z"]),
     "duration": (["P1Y2M3DT4H5M6S", "PT36H", "P2W"], ["P", "PT", "P1W2D", "P1H"]),
-    "email": (["a.b+c@example.org", '"a b"@[127.0.0.1]'], ["a..b@example.org", "a@", "a@b@c"]),
-    "hostname": (["a-1.example"], ["-a", "a_b", "a" * 64]),
+    "email": (["a.b+c@example.org", '"a b"@[127.0.0.1]'], ["a..b@example.org", "a@", "a@b@c", "a@[127.0.0.300]"]),
+    "hostname": (["a-1.example"], ["-a", "a_b", "a" * 64, "a." * 127 + "a"]),
     "ipv4": (["192.0.2.1"], ["192.0.2", "192.0.2.256", "192.0.2.1\0x"]),
     "ipv6": (["::ffff:192.0.2.1"], ["1::2::3"]),
-    "uri": (["urn:a:b", "https://example.org/a%20b?c#d"], ["/a", "https://example.org/a b", "a:%zz"]),
-    "uri-reference": (["../a#b", ""], ["a#b#c"]),
+    "uri": (["urn:a:b", "https://example.org/a%20b?c#d", "ftp://u:p@[::1]:21"],
+            ["/a", "https://example.org/a b", "a:%zz", "ftp://a:port/", "ftp://[::1::]", "ftp://a/[x]", "ftp://a@b@c/"]),
+    "uri-reference": (["../a#b", ""], ["a#b#c", "://x"]),
     "uuid": (["123e4567-E89B-12d3-a456-426614174000"], ["123e4567e89b12d3a456426614174000"]),
     "json-pointer": (["", "/a~0/0"], ["a", "/~2"]),
     "money": (["anything"], []),
@@ -64,14 +65,23 @@ class Refusals(RecordsWorld):
         self.fails(1, "scales SUBJECT --set FREE", "schema", "add", "s", wider)
         self.ok("schema", "scales", "s", "--set", "FREE")
         self.ok("schema", "add", "s", wider)
+        self.add_schema("day", {"type": "int", "logicalType": "date"})
+        self.fails(1, "different logical types", "schema", "add", "day",
+                   self.save("time.avsc", b'{"type":"long","logicalType":"timestamp-millis"}'))
 
     def test_a_value_that_fits_two_branches_must_name_one(self):
         schema_id = self.add_schema("s", avro_record("Event", what=[avro_record("Sale", id="long"), avro_record("Refund", id="long")],
                                                      count=["int", "long"]))
-        self.assertIn(b'both Sale and Refund of its union; name one, as in {"Sale":VALUE}',
+        self.assertIn(b'both Sale and Refund of its union; name one in JSON, as in {"Sale":VALUE}',
                       self.encodes("s", {"what": {"id": 1}, "count": 2}).err)
         self.assertEqual(self.encodes("s", {"what": {"Refund": {"id": 1}}, "count": 2}).status, 0)
         self.assertEqual(self.stored("t"), [(None, framed(schema_id, b"\x02\x02\x00\x04"))])
+
+    def test_only_the_branches_that_are_taken_can_be_in_doubt(self):
+        self.add_schema("nested", [avro_record("A", p=["string", "bytes"], k="int"), avro_record("B", p="string", k="string")])
+        self.assertEqual([self.encodes("nested", {"p": "abcd", "k": k}).status for k in ("x", 1)], [0, 1])
+        self.add_schema("map", ["string", {"type": "map", "values": "string"}])
+        self.assertEqual([self.encodes("map", value).status for value in ({"string": "a"}, {"map": {"string": "a"}})], [1, 0])
 
     def test_a_string_that_could_be_its_json_is_refused(self):
         self.add_schema("s", ["null", "string", {"type": "array", "items": "int"}])

@@ -106,8 +106,15 @@ history run_writers(const seed& number) {
   return seen;
 }
 
+std::string framed(int32_t id, std::string_view data) {
+  std::string out(1, '\0');
+  for (const unsigned shift : {24U, 16U, 8U, 0U})
+    out += static_cast<char>(static_cast<uint32_t>(id) >> shift);
+  return out.append(data);
+}
+
 result<void> send_with_id(client::producer& to, int32_t id, int32_t partition) {
-  const std::string value{0, 0, 0, 0, static_cast<char>(id), 'x'};
+  const auto value = framed(id, "x");
   PESSOA_CHECK(to.send("orders", record{.value = value, .partition = partition}, {}));
   return to.flush(2min);
 }
@@ -137,39 +144,39 @@ TEST_CASE("schema store: a node that is cut off never says that there is no stor
   w.run_for(5s);
   const auto other = first.info().value().nodes.at(first.node() == 1 ? 1 : 0).rpc;
   registry::store writer{connect_to(w, {{"bootstrap.servers", other}})};
-  REQUIRE(writer.add(numbered("s", 1)));
-  const auto found = behind.find(1);
+  const auto found = behind.find(writer.add(numbered("s", 1)).value().id);
   CHECK((found || found.error().code == refusal_code::store_failed));
 }
 
 TEST_CASE("schema store: only known ids are answered while the cluster is down") {
   world w;
   registry::store store{connect_briefly(w)};
-  REQUIRE(store.add(numbered("s", 1))->id == 1);
+  const auto id = store.add(numbered("s", 1)).value().id;
   w.strike(power(all_nodes()), 60s);
   w.run_for(10s);
   const auto began = w.now();
   for (int i = 0; i < 10; ++i)
-    CHECK(store.find(1)->source.text == numbered("s", 1).schema.text);
+    CHECK(store.find(id)->source.text == numbered("s", 1).schema.text);
   CHECK(w.now() - began < 1s);
-  CHECK(store.find(2).error().code == refusal_code::store_failed);
+  CHECK(store.find(id + 1).error().code == refusal_code::store_failed);
   CHECK(store.add(numbered("t", 2)).error().code == refusal_code::store_failed);
   w.run_for(60s);
-  CHECK(store.add(numbered("t", 2))->id == 2);
+  CHECK(store.add(numbered("t", 2))->id == id + 1);
 }
 
 TEST_CASE("schema store: a decoder follows a store that is deleted and filled again") {
   world w;
   registry::store store{connect_briefly(w)};
   registry::record_decoder decoder{registry::make_store_source(connect_briefly(w))};
-  const std::string bytes{0, 0, 0, 0, 1, 2, 'a'};
   std::string json;
-  REQUIRE(store.add({"s", {registry::schema_format::avro, R"("string")"}}));
-  REQUIRE(decoder.decode({bytes}, json).value());
+  const auto former =
+      framed(store.add({"s", {registry::schema_format::avro, R"("string")"}}).value().id, "\2a");
+  REQUIRE(decoder.decode({former}, json).value());
   CHECK(json == R"("a")");
   client::admin{w.cluster()}.delete_topic(store_topic).value();
-  REQUIRE(store.add(numbered("s", 2))->id == 1);
+  const auto bytes = framed(store.add(numbered("s", 2)).value().id, "\2a");
   w.run_for(7s);
+  CHECK(decoder.decode({former}, json).error().code == ec::invalid_record);
   REQUIRE(decoder.decode({bytes}, json).value());
   CHECK(json == R"("AmE=")");
 }

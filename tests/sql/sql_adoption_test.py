@@ -134,7 +134,7 @@ class Tables(EarlierWorld):
     def add_key_schema(self, topic, name, kind):
         """It gets the id 1."""
         Path(self.path("key.avsc")).write_text(json.dumps({"type": "record", "name": "Key", "fields": [{"name": name, "type": kind}]}))
-        self.ok("schema", "add", f"{topic}-key", self.path("key.avsc"))
+        self.ok("schema", "add", f"{topic}-key", self.path("key.avsc"), env={"PESSOA_FIRST_SCHEMA_ID": "1"})
 
     def test_a_copy_that_decodes_its_keys(self):
         first, second = (b"\0\0\0\0\1" + integer(number) for number in (1, 200))

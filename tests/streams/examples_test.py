@@ -22,7 +22,7 @@ class Examples(StreamWorld):
         command = [EXAMPLES / "word_count", self.node.rpc, "lines", "counts"]
         workers = [self.spawn(command), self.spawn(command)]
         for part in range(3):
-            self.ok("produce", "lines", stdin=b"".join(lines[part::3]))
+            self.ok("produce", "lines", "-f", "%v\\n", stdin=b"".join(lines[part::3]))
             if part < 2:
                 self.read("counts", 1)
                 workers[part].process.kill()

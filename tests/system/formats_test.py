@@ -50,7 +50,7 @@ class Export(OneNode):
         self.load("t", as_lines(objects), "-f", "jsonl")
         exported = self.ok("consume", "t", "-e", "-f", "csv", "--exact-cells").out
         self.assertEqual(table_of(exported), [list(objects[0])] + [list(each.values()) for each in objects])
-        self.load("copy", exported, "-f", "csv", "--exact-cells", "--totals", "keep")
+        self.load("copy", exported, "-f", "csv", "--exact-cells", "--totals", "keep", "--notes", "keep")
         self.assertEqual(self.values("copy"), objects)
 
     def test_no_cell_is_a_formula_with_any_delimiter(self):

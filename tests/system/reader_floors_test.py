@@ -70,7 +70,7 @@ class Days(Floors):
     def test_by_default_an_idle_table_loses_replaced_values_within_days_whatever_their_timestamps(self):
         self.ok("topic", "create", "users", "-p", "1", *COMPACT, "-c", "message.timestamp.after.max.ms=unlimited")
         for years in 1, 200, 200:
-            self.ok("produce", "users", "-f", "%d %k=%v\\n", stdin=f"{years * 365 * DAY * 1000} a=1\n".encode())
+            self.ok("produce", "users", "-f", "%d %k=%v\\n", "--literal-times", stdin=f"{years * 365 * DAY * 1000} a=1\n".encode())
         self.pass_days(3)
         self.await_keys("users", "a")
 

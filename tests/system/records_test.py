@@ -124,7 +124,8 @@ class Records(World):
             self.ok("produce", name, "-f", "json", self.path(name))
             read = map(json.loads, self.ok("consume", name, "-e", "-f", "json").out.splitlines())
             self.assertEqual([(r["key"], r["value"]) for r in read], [(r.get("key"), r["value"]) for r in records], name)
-        self.fails(1, "(?s)record 1.*--encoding windows-1252", "produce", "t", "-f", "json", stdin='{"value":"caf\u00e9"}'.encode("latin-1"))
+        self.fails(1, "(?s)record 1.*--encoding windows-1252", "produce", "t", "-f", "json",
+                   stdin='{"value":"caf\u00e9"}'.encode("latin-1"))
         self.fails(1, "--encoding UTF-16LE", "produce", "t", "-f", "json", stdin='{"value":"x"}'.encode("utf-16-le"))
         self.fails(1, "no end", "produce", "t", "-f", "json", stdin=b'[{"value":"x"},')
         self.assertEqual(self.ok("produce", "t", stdin=b"text\n").err.count(b"warning"), 0)

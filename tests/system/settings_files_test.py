@@ -88,7 +88,7 @@ class SettingsFiles(World):
                    ("topic", "list", "--client-settings"): "# café\nclient.id=shop\nenable.idempotence=true\n"}
         for command, text in samples.items():
             expected = self.ok(*command, self.save(text)).out
-            for encoding, end in (("utf-8-sig", "\r\n"), ("utf-16", "\r\n"), ("utf-16-be", "\n"), ("utf-8", "\r")):
+            for encoding, end in (("utf-8-sig", "\r\n"), ("utf-16", "\r\n"), ("utf-32", "\n"), ("utf-8", "\r")):
                 with self.subTest(command=command, encoding=encoding):
                     self.assertEqual(self.ok(*command, self.save(text.strip().replace("\n", end).encode(encoding))).out, expected)
         self.fails(2, "given line 1 is not UTF-8.*iconv", *NODE, self.save(samples[NODE].encode("cp1252")))

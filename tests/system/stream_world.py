@@ -46,7 +46,8 @@ class StreamWorld(World):
 
     def produce(self, topic, values, *flags):
         lines = (value if isinstance(value, str) else json.dumps(value) for value in values)
-        self.ok("produce", topic, *flags, stdin="".join(line + "\n" for line in lines).encode())
+        as_lines = () if {"-f", "--key-field"} & set(flags) else ("-f", "%v\\n")
+        self.ok("produce", topic, *flags, *as_lines, "--literal-times", stdin="".join(line + "\n" for line in lines).encode())
 
     def read(self, topic, at_least):
         """All committed keys and values, as soon as there are so many."""

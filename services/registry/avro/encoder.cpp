@@ -198,6 +198,7 @@ public:
   result<void> run(const type& root, const json_value& value, spelling spelled) {
     const auto begin = data_.size();
     if (!write(root, value, {0, spelled}) || !is_within_limits()) return fault_.to_error(checks_.faults);
+    if (ambiguity_) return error{ec::invalid_record, *ambiguity_};
     // Confluent's serializers write no length if the whole schema is "bytes".
     if (root.is == kind::bytes) {
       const auto last = std::find_if(data_.begin() + static_cast<ptrdiff_t>(begin), data_.end(),
@@ -346,29 +347,39 @@ private:
                                       : std::optional{static_cast<size_t>(found - of.branches.begin())};
   }
 
-  // Whether no later branch fits as well as this one, whose data is kept. A number means the same in each plain type.
-  bool is_only_fit(const type& of, size_t index, suits pass, const json_value& value, place at) {
-    if (!checks_.constraints || at.spelled != spelling::record) return true;
+  // Whether the value would fit; it leaves no trace.
+  bool try_out(const type& of, const json_value& value, place at) {
+    const auto end = data_.size();
+    auto known = ambiguity_;
+    const bool fits = write(of, value, at);
+    data_.resize(end);
+    ambiguity_ = std::move(known);
+    return fits;
+  }
+
+  // Looks for another reading that is as good as this branch. A number means the same in each plain type.
+  void look_for_rival(const type& of, size_t index, suits pass, const json_value& value, place at) {
+    if (!checks_.constraints || at.spelled != spelling::record || ambiguity_) return;
     const auto is_plain_number = [](const type& each) {
       return each.logical == logical_kind::none
              && (each.is == kind::int32 || each.is == kind::int64 || each.is == kind::float32
                  || each.is == kind::float64);
     };
     const auto& taken = *of.branches[index];
-    const auto end = data_.size();
+    const auto note = [&](const type& rival) {
+      ambiguity_ = joined(value.name.empty() ? "a value" : "the value of " + in_quotes(value.name),
+                          " fits both ", taken.name, " and ", rival.name,
+                          " of its union; name one in JSON, as in {\"", taken.name, "\":VALUE}");
+    };
+    if (const auto named = find_named_branch(of, value, at);
+        named && try_out(*of.branches[*named], value.children[0], at.inner()))
+      return note(*of.branches[*named]);
     for (const auto* other : std::span{of.branches}.subspan(index + 1)) {
       ++steps_;
-      if (suitability(*other, value, at.spelled) != pass
-          || (is_plain_number(taken) && is_plain_number(*other)))
-        continue;
-      const bool fits = write(*other, value, at);
-      data_.resize(end);
-      if (is_stopped_) return false;
-      if (fits)
-        return stop(joined("the value fits both ", taken.name, " and ", other->name,
-                           " of its union; name one, as in {\"", taken.name, "\":VALUE}"));
+      if (!is_stopped_ && suitability(*other, value, at.spelled) == pass
+          && !(is_plain_number(taken) && is_plain_number(*other)) && try_out(*other, value, at))
+        return note(*other);
     }
-    return true;
   }
 
   // If no branch fits, the fault is that of the one which got furthest.
@@ -376,6 +387,11 @@ private:
     if (const auto known = chosen_.find({&of, &value}); known != chosen_.end())
       return branch(of, known->second, value, at);
     const auto begin = data_.size();
+    const auto earlier_ambiguity = ambiguity_;
+    const auto start_over = [&] {
+      data_.resize(begin);
+      ambiguity_ = earlier_ambiguity;
+    };
     std::optional<value_fault> furthest;
     size_t taken = 0;
     bool fits = false;
@@ -383,20 +399,20 @@ private:
       for (size_t i = 0; i < of.branches.size() && !fits; ++i) {
         ++steps_;
         if (suitability(*of.branches[i], value, at.spelled) != pass) continue;
-        data_.resize(begin);
+        start_over();
         fits = branch(of, i, value, at);
+        if (fits) look_for_rival(of, i, pass, value, at);
         if (is_stopped_) return false;
         if (!fits && furthest && fault_.depth() <= furthest->depth()) continue;
         taken = i;
         if (!fits) furthest = fault_;
-        if (fits && !is_only_fit(of, i, pass, value, at)) return false;
       }
     if (const auto named = fits ? std::nullopt : find_named_branch(of, value, at)) {
-      data_.resize(begin);
+      start_over();
       return branch(of, *named, value.children[0], at.inner()) || fault_.in_member(value.children[0].name);
     }
     if (!furthest) return fits || mismatch(of, value);
-    if (!value.children.empty()) chosen_[{&of, &value}] = taken;
+    if (!value.children.empty() && !(fits && ambiguity_)) chosen_[{&of, &value}] = taken;
     if (!fits) fault_ = std::move(*furthest);
     return fits;
   }
@@ -445,6 +461,7 @@ private:
   record_checks checks_;
   bool is_stopped_ = false;
   value_fault fault_;
+  std::optional<std::string> ambiguity_; // in the data so far; an outer union may still drop that
   // An outer union's next branch meets the same values again. Searching anew would take exponential time.
   std::map<std::pair<const type*, const json_value*>, size_t> chosen_;
 };

@@ -119,6 +119,11 @@ private:
       return {joined(": one version has ", reader.scale, " digits behind the point and the other ",
                      writer.scale,
                      ", so a reader with the other schema gets wrong values: add a new field instead")};
+    if (compares_scales_ && reader.logical != logical_kind::none && writer.logical != logical_kind::none
+        && reader.logical != writer.logical)
+      return {": the versions have different logical types, so a reader with the other schema gets wrong "
+              "values: add a new "
+              "field instead"};
     std::vector<std::string> faults;
     steps_ += writer.symbols.size();
     for (const auto& symbol : writer.symbols)

@@ -76,8 +76,9 @@ const FORMATS = [['json', 'json: records, as Export writes them'], ['jsonl', 'js
 const IMPORT_FLAGS = {
   keyField: '--key-field', encoding: '--encoding', delimiter: '--delimiter', headerLine: '--header-line', columns: '--columns', totals: '--totals',
   numbers: '--numbers', numberColumn: '--number-column', dateColumn: '--date-column', decimalMark: '--decimal-mark', currency: '--currency',
-  null: '-Z', exactCells: '--exact-cells', atomic: '--atomic',
+  notes: '--notes', null: '-Z', exactCells: '--exact-cells', atomic: '--atomic',
 };
+const ROW_CHOICES = [['', 'refuse such rows'], ['skip', 'skip such rows'], ['keep', 'keep such rows']];
 const SWITCHES = ['numbers', 'exactCells', 'atomic'], LISTS = ['numberColumn', 'dateColumn', 'currency'];
 
 // Each parameter with the list of its values.
@@ -101,7 +102,7 @@ const tableFields = () => h('fieldset.stack', {hidden: true, disabled: true},
     linesField('Currencies', 'currency', '€')),
   h('div.row', field('Decimal mark', select('decimalMark', [['', 'not given'], 'point', 'comma'])),
     field('Null text', input('null', {placeholder: 'none'})),
-    field('Totals', select('totals', [['', 'refuse such rows'], ['skip', 'skip such rows'], ['keep', 'keep such rows']]))),
+    field('Totals', select('totals', ROW_CHOICES)), field('Notes', select('notes', ROW_CHOICES))),
   h('div.row', checkbox('numbers', 'Store numbers as numbers', {value: 'true'}), checkbox('emptyIsNull', 'The null text is empty'),
     checkbox('exactCells', 'Exact cells', {value: 'true'})));
 
