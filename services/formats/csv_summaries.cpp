@@ -147,8 +147,7 @@ summary_finder::verdict summary_finder::judge(const csv_row& row, bool follows_e
   add_to_sums(row);
   has_records_ = true;
   has_short_rows_ = has_short_rows_ || is_short;
-  has_words_in_first_column_ =
-      has_words_in_first_column_ || (may_be_label && !first.blank() && !is_code(first));
+  has_words_in_first_column_ = has_words_in_first_column_ || (may_be_label && !is_code(first));
   const bool has_all_sums = compared.sums > 0 && compared.sums == compared.amounts && !has_digits(first);
   return has_all_sums || compared.is_beyond_chance ? verdict::totals_if_last : verdict::record;
 }

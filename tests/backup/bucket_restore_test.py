@@ -22,7 +22,7 @@ class BucketRestore(RestoreWorld):
         self.await_uploads("orders", "__pessoa_schemas")
         self.new_cluster()
         self.restore()
-        self.ok("schema", "add", "orders-value", "-", "--type", "avro", stdin=SCHEMA)
+        self.ok("schema", "add", "shop.Order", "-", "--type", "avro", stdin=SCHEMA)
         self.fails(1, "offset 1: .*another schema store", "consume", "orders", "-e", "--decode")
         self.ok("schema", "trust", "orders")
         self.assertEqual(self.ok("consume", "orders", "-e", "--decode").out, b'"a"\n{"id":1}\n')

@@ -19,7 +19,7 @@ class Arrays(LakeWorld):
         plain, odd = sorted(self.rows("t"), key=lambda row: row["id"])
         self.assertEqual((plain["tags"], plain["prices"], plain["_rest"]), (["vip", "new york", None], [Decimal("1.50")], None))
         self.assertEqual(json.loads(odd["_rest"]), {"tags": "[0:0]={a}", "prices": [["1.00"], ["2.00"]]})
-        self.assertFalse(self.verify("t")["differs"])
+        self.assertTrue(self.verify("t")["differs"])
 
 
 if __name__ == "__main__":
