@@ -44,10 +44,10 @@ class Cuts(LakeWorld, CaptureWorld):  # type: ignore[misc]  # rows() is that of 
             wanted = 8 + (len(self.metadata("shop_t")[0]["snapshots"]) if fault else 0)
             self.until(lambda: self.total("shop_t") and len(self.metadata("shop_t")[0]["snapshots"]) >= wanted, f"it goes on after {fault}")
         writer.process.kill()
-        self.until(lambda: sum(row["moves"] for row in self.rows("shop_t")) == int(self.sql("SELECT sum(moves) FROM t")[0]),
-                   "it is current")
+        self.until(lambda: self.states()[-1][1] == int(self.sql("SELECT sum(moves) FROM t")[0]), "it is current")
         self.assertEqual(sink.stop(), 0)
         states = self.states()
+        self.assertEqual(sum(row["moves"] for row in self.rows("shop_t")), states[-1][1])
         self.assertEqual({total for total, _ in states}, {100 * ACCOUNTS}, f"seed {SEED}")
         self.assertEqual(states, sorted(states))
 

@@ -58,7 +58,7 @@ class SelfEnforcing(SecuredWorld, ConsoleWorld):
         self.assertEqual(self.modes(), ["permissive", "open"])
 
     def test_the_choice_to_relax_outlasts_a_restart(self):
-        self.members = [self.start(self.path("1"))]
+        self.members = [self.start(self.path("1"), "--peer-listen", "127.0.0.1:0")]
         self.restart(0, *self.secret, "--enforce-after", "25h")
         self.until(lambda: "enforces its security in 25h at the earliest" in self.report())
         self.ok("security", "relax", *self.secret)
