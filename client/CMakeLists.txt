@@ -102,6 +102,7 @@ pessoa_library(pessoa_client_worker PLANTED
     worker/key_survey.cpp
     worker/reader_position.cpp
     worker/record_writer.cpp
+    worker/state_proof.cpp
     worker/topic_access.cpp
     worker/topic_claim.cpp
     worker/write_receipt.cpp

@@ -2,6 +2,7 @@
 pessoa_library(pessoa_connect_state
   SOURCES
     runtime/connector.cpp
+    runtime/doubts.cpp
     runtime/stored_state.cpp
     runtime/topic_patterns.cpp
   LINK pessoa_client_worker pessoa_json)
@@ -21,6 +22,7 @@ pessoa_library(pessoa_connect_runtime PLANTED
     runtime/row_index.cpp
     runtime/setup.cpp
     runtime/sink_runner.cpp
+    runtime/source_opening.cpp
     runtime/source_runner.cpp
     runtime/staging.cpp
     runtime/table_topics.cpp
@@ -77,6 +79,8 @@ pessoa_library(pessoa_pgoutput SOURCES connectors/postgres/pgoutput.cpp connecto
 pessoa_library(pessoa_connectors PRECOMPILED pessoa_cli_headers
   SOURCES
     connectors/chain_sink.cpp
+    connectors/doubt_book.cpp
+    connectors/envelope_conversion.cpp
     connectors/file/file_content.cpp
     connectors/file/file_identity.cpp
     connectors/file/file_position.cpp
@@ -137,5 +141,6 @@ pessoa_library(pessoa_connectors PRECOMPILED pessoa_cli_headers
     connectors/s3/s3_source.cpp
     connectors/schema_conversion.cpp
   LINK pessoa_connect_command pessoa_connect_select pessoa_s3 pessoa_pgoutput pessoa_schemas pessoa_types_columns
+    pessoa_types_envelope
   PRIVATE_LINK ${CMAKE_DL_LIBS} PkgConfig::zlib PkgConfig::zstd)
 target_include_directories(pessoa_connectors SYSTEM PRIVATE ${libpq_INCLUDE_DIRS}) # it loads libpq when that is first needed

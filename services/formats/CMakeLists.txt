@@ -24,5 +24,5 @@ pessoa_library(pessoa_formats
     record_json.cpp
     text_encoding.cpp
     value_output.cpp
-  LINK pessoa_program_words
+  LINK pessoa_program_words pessoa_types_json
   PRIVATE_LINK pessoa_wire PkgConfig::simdjson)

@@ -1,13 +1,8 @@
-// Splits a JSON text into its members without converting them, so that numbers, escapes and spaces keep their bytes.
-//
-// simdjson and nlohmann validate the text, and the latter decodes strings. Their trees would turn 1.10 into 1.1 and round long integers.
+// JSON objects that users give, and their members.
 #pragma once
 
 #include "schema/base/result.hpp"
-
-#include <string>
-#include <string_view>
-#include <vector>
+#include "services/types/json_parts.hpp"
 
 namespace pessoa::formats {
 
@@ -15,15 +10,6 @@ namespace pessoa::formats {
 // position or the likely encoding.
 result<std::string_view> validate_json_object(std::string_view text);
 
-// The functions below require a validated object, or a part of one that they returned.
-struct json_member {
-  std::string name;      // decoded
-  std::string_view text; // of the value, as written
-};
-// In the order of the text, duplicates included.
-std::vector<json_member> json_members(std::string_view object);
-std::vector<std::string_view> json_elements(std::string_view array);
-// The content of a string; any other value as it is written.
-std::string json_text(std::string_view value);
+using types::json_elements, types::json_member, types::json_members, types::json_text;
 
 } // namespace pessoa::formats

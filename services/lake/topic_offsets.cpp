@@ -2,6 +2,7 @@
 
 #include "client/worker/reader_position.hpp"
 #include "schema/base/joined.hpp"
+#include "services/connect/runtime/restored_topics.hpp"
 
 #include <algorithm>
 #include <string>
@@ -38,7 +39,7 @@ result<std::optional<int64_t>> find_offset(const table_offsets& offsets,
     return std::optional<int64_t>{};
   };
   if (auto own = stored_for(topic.id); *own) return own;
-  return connect::find_former_offset(partition, stored_for,
+  return connect::find_origin_offset(partition, stored_for,
                                      [&remedy](const std::string&, int64_t) { return remedy; });
 }
 

@@ -42,6 +42,8 @@ std::string one_description_as_text(const topic_columns& found) {
     rows.row({column.name, to_string(column.type), column.is_nullable ? "yes" : "no",
               column.default_json ? "default " + *column.default_json : ""});
   auto out = "described by " + printable(found.publisher) + "\n" + rows.text();
+  if (described.has_envelope)
+    out += "each record is a change event of Debezium, and readers get the row in it\n";
   if (described.is_open) out += "records may have further columns\n";
   if (described.key) out += "key: " + printable(key_as_text(*described.key)) + "\n";
   return out;

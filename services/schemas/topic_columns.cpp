@@ -54,6 +54,12 @@ find_schema_columns(registry::schema_source& schemas, const std::string& topic,
   }
   auto described = registry::describe_columns(*newest->schema, versions);
   if (!described) return std::optional<topic_columns>{};
+  if (published && published->description.has_envelope) {
+    const auto* after = described->find("after");
+    if (after == nullptr || after->type.kind != types::data_kind::record)
+      return std::optional<topic_columns>{};
+    described = types::record_description{.columns = after->type.parts, .has_envelope = true};
+  }
   if (published && published->description.key) {
     described->key = published->description.key;
     for (auto& member : *described->key)

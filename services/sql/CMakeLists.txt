@@ -106,7 +106,7 @@ pessoa_library(pessoa_sql
     planner/row_scope_parts.cpp
     evaluator/quick_json.cpp
     planner/json_nulls.cpp
-  LINK pessoa_types_columns pessoa_types_forms pessoa_types_zones pessoa_client
+  LINK pessoa_types_columns pessoa_types_envelope pessoa_types_forms pessoa_types_zones pessoa_client
   PRIVATE_LINK pessoa_types_md5 pessoa_pg_query pessoa_re2 Boost::headers fmt::fmt PkgConfig::simdjson)
 # simdjson's iterators are fast only if they are inlined, and without their assertions.
 set_source_files_properties(evaluator/quick_json.cpp PROPERTIES

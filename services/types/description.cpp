@@ -264,6 +264,7 @@ std::string encode_description(const record_description& description, bool with_
     }
   }
   if (description.is_open) out["open"] = true;
+  if (description.has_envelope) out["envelope"] = debezium_envelope;
   return json_io::print(out, {.replaces_invalid_utf8 = true});
 }
 
@@ -277,6 +278,11 @@ result<record_description> decode_description(std::string_view json) {
     if (parsed.is_discarded()) throw description_fault{"it is not JSON"};
     const description_object in{parsed, "it"};
     record_description out{read_described_columns(in), {}, in.flag("open", false)};
+    const auto envelope = in.text("envelope");
+    if (envelope && envelope != debezium_envelope)
+      in.refuse(joined("has the envelope ", pessoa::quoted(*envelope), ", and the only one is ",
+                       debezium_envelope));
+    out.has_envelope = envelope.has_value();
     if (in.member("key") != nullptr) out.key = read_key_members(in, out);
     return out;
   } catch (const description_fault& fault) {

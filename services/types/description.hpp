@@ -78,12 +78,16 @@ struct key_member {
   friend bool operator==(const key_member&, const key_member&) = default;
 };
 
+inline constexpr std::string_view debezium_envelope = "debezium";
+
 struct record_description {
   std::vector<described_column> columns = {};
   // None: the records have no key, or it is unknown. Empty: all records are versions of one row, with the key {}.
   std::optional<std::vector<key_member>> key = {};
   // Records may have further members, as those of a `*` over a topic without a description do.
   bool is_open = false;
+  // Each record is a change event of Debezium, and the rest describes the row in it. The topic is a table. See envelope.hpp.
+  bool has_envelope = false;
 
   // Null if there is none of exactly this name.
   [[nodiscard]] const described_column* find(std::string_view name) const;

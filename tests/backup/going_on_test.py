@@ -1,5 +1,7 @@
 """Stream applications and connectors go on after a restore, with exact results, or say why they cannot."""
 import re
+import re
+import shlex
 import shutil
 import unittest
 from pathlib import Path
@@ -52,6 +54,17 @@ class Applications(BackupWorld):
         self.click(2)
         self.worker(*TALLY)
         self.await_total(5)
+
+    def test_an_application_refuses_offsets_that_were_restored_without_its_state(self):
+        self.assertEqual(self.count_three_clicks().stop(), 0)
+        self.back_up()
+        self.restore_elsewhere("--topic", "clicks", "--topic", "totals")
+        for _ in range(2):
+            self.fails(2, "were restored without its state", "streams", "run", *TALLY)
+        self.ok("restore", self.directory, "--topic", "tally.*")
+        self.click(1)
+        self.worker(*TALLY)
+        self.await_total(4)
 
     def test_an_application_refuses_topics_of_different_cuts(self):
         worker = self.count_three_clicks()
@@ -162,23 +175,32 @@ class Connectors(BackupWorld):
         self.send("third")
         self.assertEqual(self.lines("access"), ["first", "second", "second", "third"])
 
-    @long_test
-    def test_a_source_warns_if_only_its_topic_or_only_its_positions_were_restored(self):
+    def accept_doubt(self, pattern):
+        """It writes nothing before that."""
+        before = self.lines("access")
+        for _ in range(2):
+            said = self.fails(1, pattern, "connect", "run", self.source(), "-e").err.decode()
+        self.assertEqual(self.lines("access"), before)
+        self.ok(*shlex.split(re.findall(r"to accept that: pessoa (.*)", said)[-1]))
+
+    def test_a_source_blocks_if_only_its_topic_was_restored(self):
         self.send("first")
         self.back_up()
         self.restore_elsewhere("--topic", "access")
-        self.assertIn(b"may repeat what the topic has", self.send("second").err)
+        self.accept_doubt("has no positions, so it may repeat what the topic has")
+        self.send("second")
+        self.assertEqual(self.lines("access"), ["first", "first", "second"])
         self.restore_elsewhere("--topic", "connect.web")
         self.ok("topic", "create", "access")
         self.assertIn(b"gets only the records behind the stored positions", self.send("third").err)
 
-    def test_a_source_warns_if_its_positions_went_back_alone(self):
+    def test_a_source_blocks_if_its_positions_went_back_alone(self):
         self.send("first")
         self.back_up()
         self.send("second")
         self.restore_in_place("connect.web")
-        self.assertIn(b"the positions were restored without topic access", self.send("third").err)
-        self.assertNotIn(b"restored", self.send("fourth").err)
+        self.accept_doubt("the positions were restored without topic access")
+        self.assertNotIn(b"restored", self.send("third").err)
 
     def start_with_bucket(self):
         self.node.end()

@@ -104,7 +104,7 @@ class FileIdentity(ConnectWorld):
         append(self.log, numbered(0, 200))
         self.run_quietly()
         away = self.logs.rename(self.path("away"))
-        self.assertIn("app.log was deleted", self.catch_up(self.source()))
+        self.accept_doubt(self.source(), "app.log was deleted")
         shutil.copytree(away, self.logs)
         append(self.log, numbered(200, 210))
         self.run_quietly()
@@ -145,15 +145,15 @@ class FileIdentity(ConnectWorld):
         for name, (_, second) in pairs.items():
             (self.logs / name).unlink()
             append(self.logs / name, second)
-        self.catch_up(self.source("logs/*"))
+        self.accept_doubt(self.source("logs/*"), "was deleted or overwritten")
         self.expect_in_any_order([line for pair in pairs.values() for lines in pair for line in lines])
 
-    def test_grown_replacement_continues_with_a_warning(self):
+    def test_grown_replacement_continues_in_doubt(self):
         append(self.log, numbered(0, 5))
         self.run_quietly()
         self.replace_by_copy(self.log)
         append(self.log, numbered(5, 7))
-        self.assertIn("begins with the same 35 bytes", self.catch_up(self.source()))
+        self.accept_doubt(self.source(), "begins with the same 35 bytes")
         self.expect(numbered(0, 7))
 
     # -- copies ---
@@ -171,6 +171,7 @@ class FileIdentity(ConnectWorld):
         self.log.write_bytes(text(["last"]))
         self.until(lambda: "last" in self.values("logs"), "the truncated file is read")
         self.assertEqual(worker.stop(), 0)
+        self.accept_doubt(self.source(), "was truncated")
         self.run_quietly()
         self.expect(numbered(0, 5000) + ["last"])
 
@@ -183,7 +184,7 @@ class FileIdentity(ConnectWorld):
         self.run_quietly()
         os.rename(self.path("copy"), self.logs / "app.log.1")
         self.log.write_bytes(text(numbered(310, 320)))
-        self.assertIn("copytruncate", self.catch_up(self.source()))
+        self.accept_doubt(self.source(), "copytruncate")
         self.expect(numbered(0, 320))
 
     @long_test
@@ -194,7 +195,7 @@ class FileIdentity(ConnectWorld):
             append(self.log, numbered(turn * 200, turn * 200 + 200))
             shutil.copyfile(self.log, self.logs / f"app.log.{3 - turn}")
         self.log.write_bytes(text(["last"]))
-        self.catch_up(self.source())
+        self.accept_doubt(self.source(), "copytruncate")
         self.expect(numbered(0, 600) + ["last"])
 
     def test_rotated_files_from_before_the_first_run_need_a_glob(self):
@@ -209,18 +210,18 @@ class FileIdentity(ConnectWorld):
 
     # -- bytes that are no lines ---
 
-    def test_holes_are_skipped_and_other_nuls_are_kept(self):
+    def test_holes_are_skipped_in_doubt(self):
         with self.log.open("wb") as file:
             file.seek(20 << 30)
-            file.write(b"a\0b\n\0c\n")
+            file.write(b"ab\nc\n")
             file.seek(40 << 30)
             file.write(b"d\n" + bytes(100_000))
-        self.assertIn("has a hole", self.catch_up(self.source()))
+        self.accept_doubt(self.source(), "has a hole")
         with self.log.open("r+b") as file:
             file.seek((40 << 30) + 2)
             file.write(b"e\n")
         self.run_quietly()
-        self.expect(["a\0b", "\0c", "d", "e"])
+        self.expect(["ab", "c", "d", "e"])
 
     def test_shredded_file_gives_no_records(self):
         append(self.log, numbered(0, 300))
@@ -247,6 +248,7 @@ class FileIdentity(ConnectWorld):
         self.assertIn("app.log.2 is compressed with xz", said)
         self.assertIn("last", self.values("logs"))
         cut.write_bytes(whole)
+        self.accept_doubt(self.source(), "app.log.2 is compressed with xz")
         self.catch_up(self.source())
         self.expect_in_any_order(numbered(0, 3000) + ["last"])
 
@@ -279,14 +281,15 @@ class FileIdentity(ConnectWorld):
         for cause in causes:
             self.assertRegex(ended.log(), cause)
         worker = self.spawn(self.without_privileges("run", config))
-        self.until(lambda: "UTF-16" in worker.log(), "the worker warns")
+        self.until(lambda: "is blocked" in worker.log(), "the worker blocks")
         for path in (self.logs / "a", self.logs / "b" / "x.log"):
             path.chmod(0o700)
         for name in "ab":
             append(self.logs / name / "x.log", [name + "2"])
         self.read("logs", 6)
         self.expect_in_any_order(["a", "a2", "b", "b2", "c", "c2"])
-        self.assertNotIn("blocked", worker.log())
+        (self.logs / "c" / "wide.log").unlink()
+        self.await_state("logs", "running")
 
     def test_check_lists_every_problem(self):
         for name in ("app.log.1", "app.log.2"):

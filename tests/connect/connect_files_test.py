@@ -108,7 +108,7 @@ class Files(ConnectWorld):
         self.append(range(3))
         self.catch_up(self.source())
         self.log.write_text("".join(f"line {number}\n" for number in range(3, 9)))
-        self.assertIn("overwritten", self.catch_up(self.source()))
+        self.accept_doubt(self.source(), "overwritten")
         worker = self.worker(self.config(self.source()))
         self.append([9])
         self.read("logs", 10)

@@ -147,6 +147,19 @@ class Http(ConnectWorld):
         self.assertEqual(stored.decode().split(), [str(n) for n in range(100) if n != 13])
         self.assertLess(len(self.requests), 30)
 
+    def test_a_batch_comes_again_with_the_same_offsets_from_another_worker(self):
+        self.serve(lambda _: (204 if is_up else 503, ""))
+        is_up = False
+        self.produce("events", ["a", "b"])
+        worker = self.worker(self.config(self.sink(batch=True, format="values")))
+        self.until(lambda: self.requests, "the first attempt")
+        self.assertEqual(worker.stop(), 0)
+        is_up = True
+        self.produce("events", ["c"])
+        self.catch_up(self.sink(batch=True, format="values"))
+        self.assertEqual({(request.headers["Pessoa-Offsets"][23:], request.body) for request in self.requests},
+                         {("0-0-2", b"a\nb\n"), ("0-2-3", b"c\n")})
+
     def test_redirects_and_denials_block_without_showing_secrets(self):
         self.serve(lambda request: (307, "", {"Location": "/there"}) if request.path == "/moved" else (401, f"{request.headers}"))
         self.produce("events", ["a"])

@@ -1,4 +1,7 @@
-"""An unclean election takes records from a source's topic, while its positions survive."""
+"""An unclean election takes records from one topic of a worker, while the others survive."""
+import json
+import re
+import shlex
 import signal
 import unittest
 from pathlib import Path
@@ -6,6 +9,7 @@ from pathlib import Path
 from capture_world import CaptureWorld
 from connect_world import ConnectWorld
 from tier import long_test
+from world import BINARY, PATIENCE
 
 
 class ThreeNodes(ConnectWorld):
@@ -21,6 +25,9 @@ class ThreeNodes(ConnectWorld):
     def create_output(self, topic, *flags):
         """Node 3 leads it, and node 2 follows."""
         self.ok("topic", "create", topic, "-p", "1", "-r", "2", "-c", "min.insync.replicas=1", *flags)
+        self.place(topic)
+
+    def place(self, topic):
         self.ok("topic", "move", topic, "-p", "0", "--to", "3,2")
         self.ok("cluster", "moves", "-w")
 
@@ -66,6 +73,17 @@ class Files(ThreeNodes):
         self.catch_up(self.source)
         self.assertEqual(self.values("logs"), ["kept", "a", "b", "c", "new"])
 
+    def test_lost_positions_block_it_before_it_repeats_a_line(self):
+        self.ok("topic", "move", "logs", "-p", "0", "--to", "1")
+        self.create_output("connect.logs", "-c", "cleanup.policy=compact")
+        self.send("kept")
+        self.lose("connect.logs", lambda: self.send("twice"))
+        self.is_blocked(self.source, "connect.logs, partition 0 has lost the newest positions")
+        self.accept_doubt(self.source, "has lost the newest positions")
+        self.assertEqual(self.values("logs"), ["kept", "twice"])
+        self.catch_up(self.source)
+        self.assertEqual(self.values("logs"), ["kept", "twice", "twice"])
+
     @long_test
     def test_an_idle_worker_notices_it_and_a_reset_sends_all_again(self):
         def send(line, count):
@@ -80,6 +98,40 @@ class Files(ThreeNodes):
         self.ok("connect", "reset", self.config(self.source), "logs", "--yes")
         self.catch_up(self.source)
         self.assertEqual(self.values("logs"), ["kept", "kept", "lost"])
+
+
+class Changelog(ThreeNodes):
+    def start_counting(self):
+        """On a new machine."""
+        return self.spawn([BINARY, "streams", "run", "tally", "--from", "clicks", "--to", "totals", "--count", "n", "--no-repartition",
+                           "--state-dir", self.path(f"state-{len(self.workers)}")])
+
+    def count(self, results):
+        self.put_records("clicks", ("home", "1"))
+        worker = self.start_counting()
+        self.read("totals", results)
+        self.assertEqual(worker.stop(), 0)
+
+    def test_another_worker_stops_at_a_changelog_that_has_lost_changes(self):
+        for topic in "clicks", "totals":
+            self.ok("topic", "create", topic, "-p", "1", "-r", "1")
+            self.ok("topic", "move", topic, "-p", "0", "--to", "1")
+        self.count(1)
+        names = re.findall(r"tally\.\S+", self.ok("topic", "list").out.decode())
+        changelog, = (name for name in names if name.endswith("changelog") and "._" not in name)
+        for name in names:
+            self.ok("topic", "alter", name, "-c", "min.insync.replicas=1")
+            self.ok("topic", "move", name, "-p", "0", "--to", "3,2" if name == changelog else "1")
+        self.ok("cluster", "moves", "-w")
+        self.lose(changelog, lambda: self.count(2))
+        for _ in range(2):
+            worker = self.start_counting()
+            self.assertNotEqual(worker.process.wait(PATIENCE), 0)
+            self.assertIn("has lost changes, so the state lacks records of clicks-0 before offset 2", worker.log())
+        seek = shlex.split(re.search(r"pessoa (group seek .*)", worker.log())[1])
+        self.until(lambda: self.run_command(*seek).status == 0, "the group is empty")
+        self.count(3)
+        self.assertEqual([json.loads(value)["n"] for _, value in self.read("totals", 3)], [1, 2, 2])
 
 
 class Capture(ThreeNodes, CaptureWorld):

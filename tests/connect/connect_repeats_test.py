@@ -177,7 +177,7 @@ class Repeats(CaptureWorld):
         for header, statement in (
                 ("again", "ALTER TABLE p ATTACH PARTITION p2 DEFAULT; ALTER TABLE p ADD w int DEFAULT 7"),
                 ("maybe-again", "ALTER TABLE p1 SET UNLOGGED; UPDATE p SET v = 2; ALTER TABLE p1 SET LOGGED; ALTER TABLE p DROP w"),
-                ("again", "ALTER TABLE p ALTER v TYPE text"),
+                ("maybe-again", "ALTER TABLE p ALTER v TYPE text"),
                 ("maybe-again", "ALTER TYPE tone RENAME VALUE 'red' TO 'pink'")):
             self.sql(statement)
             self.catch_up(source)
@@ -186,8 +186,9 @@ class Repeats(CaptureWorld):
     @long_test
     def test_a_key_of_several_rows_keeps_its_latest_value(self):
         self.ok("connect", "reset", self.config(self.source()), "shop", "--yes")
+        self.ok("topic", "delete", "shop.t", "--yes")
         source = self.source(key="'all'")
-        self.assertIn(b"rows from before the reset", self.ok("connect", "run", self.config(source), "-e").err)
+        self.catch_up(source)
         self.request_snapshot(source)
         self.catch_up(source)
         self.assertEqual(json.loads([each for each in self.records("shop.t") if each["key"] == "all"][-1]["value"])["v"], 20)

@@ -113,18 +113,24 @@ class Replaced(CaptureWorld):
         self.assertNotIn("warning", self.catch_up(sinks))
         self.assertEqual((self.sql("SELECT id FROM log ORDER BY id"), self.copied()), (["1", "2"], [1, 2]))
 
-    @long_test
-    def test_a_sink_that_cannot_see_its_destination_warns(self):
+    def test_a_sink_that_cannot_see_its_destination_blocks_until_it_is_reset(self):
         server = LocalServer(self.addCleanup, lambda _: (204, ""), None)
         sink = {"sink.copy": {"type": "http", "topics": ["shop.t"], "url": server.url}}
         self.fill(1)
         self.catch_up(sink)
         self.replace(2)
-        self.assertIn("the destination may have rows of the former topic", self.catch_up(sink))
-        self.assertEqual((len(server.requests), len(self.warnings())), (2, 1))
-        self.assertRegex(" ".join(self.run_command("status").out.decode().split()), "connector copy may have a wrong copy")
-        self.run_as_told("reset", self.warnings()[0])
+        said = self.check_finds(sink, "the destination may have rows of the former topic").err.decode()
+        self.assertEqual(len(server.requests), 1)
+        self.run_as_told("reset", said)
         self.catch_up(sink)
+        self.assertEqual(len(server.requests), 2)
+
+    def test_a_warning_that_an_earlier_release_has_stored_is_shown_until_it_is_acknowledged(self):
+        self.fill(1)
+        self.catch_up(self.sink())
+        self.put_records("connect.copy", ("position/replaced/shop.t", "it may have former rows"))
+        self.assertRegex(" ".join(self.run_command("status").out.decode().split()), "connector copy may have a wrong copy")
+        self.ok("connect", "acknowledge", self.config(self.sink()), "copy")
         self.assertEqual(self.warnings(), [])
 
     @long_test

@@ -30,6 +30,9 @@ class RotatedNames(ConnectWorld):
     def run_once(self, *globs):
         return self.catch_up(self.source(*globs))
 
+    def run_in_doubt(self, pattern, *globs):
+        return self.accept_doubt(self.source(*globs), pattern)
+
     def start_worker(self, *globs):
         """Its session outlasts a pause."""
         config = Path(self.config(self.source(*globs)))
@@ -79,7 +82,7 @@ class RotatedNames(ConnectWorld):
         self.write("app.log.4711", "more")
         with tarfile.open(self.logs / "app.log-20240131.tar.gz", "w:gz") as archive:
             archive.add(self.logs / "app.log.1")
-        self.assertIn("app.log.4711 is not read", self.run_once("web", "app.log"))
+        self.run_in_doubt("app.log.4711 is not read", "web", "app.log")
         self.assertNotIn("warning", self.run_once("web", "app.log"))
         self.expect("a", "b", "c")
 
@@ -131,9 +134,8 @@ class RotatedNames(ConnectWorld):
         shutil.copyfile(self.logs / "kept.log", self.logs / "kept.log.1")
         for log in ("app.log", "kept.log"):
             os.truncate(self.logs / log, 0)
-        said = self.run_once("*.log")
-        self.assertRegex(said, "app.log has changed .* those lines are lost")
-        self.assertEqual(said.count("lost"), 1, said)
+        said = self.run_in_doubt("app.log has changed .* those lines are lost", "*.log")
+        self.assertEqual(said.count("in doubt"), 1, said)
         self.expect("kept.log")
         self.assertNotIn("warning", self.run_once("*.log"))
 
@@ -151,9 +153,8 @@ class RotatedNames(ConnectWorld):
             point_to(name)
         self.move("day-10.log", "day-10.log.gz")
         point_to("day-12.log")
-        said = self.run_once("current")
+        self.run_in_doubt("day-10.log.gz is not read; .* lost", "current")
         self.assertEqual(self.values("logs"), ["day-8.log", "day-9.log", "day-11.log", "day-12.log"])
-        self.assertRegex(said, "day-10.log.gz is not read; .* lost")
         point_to("day-13.log")
         self.assertNotIn("warning", self.run_once("current"))
         self.assertEqual(self.values("logs")[4:], ["day-13.log"])
@@ -166,11 +167,10 @@ class RotatedNames(ConnectWorld):
                 self.write(form.format(port=8080, day=day), "ours")
                 (self.logs / link).unlink(missing_ok=True)
                 (self.logs / link).symlink_to(form.format(port=8080, day=day))
-            said = self.run_once(*forms)
+            said = self.run_once(*forms) if day == 20270101 else self.run_in_doubt("20270101-8081.log is not read", *forms)
             for form in forms.values():
                 self.write(form.format(port=8081, day=day), "theirs")
         self.assertNotIn("app-8081", said)
-        self.assertIn("20270101-8081.log is not read", said)
         self.expect(*["ours"] * 4)
 
     def test_line_that_goes_on_after_it_was_sent_is_reported(self):
@@ -180,8 +180,7 @@ class RotatedNames(ConnectWorld):
         self.run_once("*.log")
         self.write("split.log", "end")
         self.write("whole.log", "", "next")
-        said = self.run_once("*.log")
-        self.assertRegex(said, "split.log continues at byte 5 a line")
+        said = self.run_in_doubt("split.log continues at byte 5 a line", "*.log")
         self.assertNotIn("whole.log", said)
 
     def test_missed_rotation_to_the_name_of_a_sibling_is_reported(self):
@@ -190,7 +189,7 @@ class RotatedNames(ConnectWorld):
         for number in (1, 2):
             self.move("app.log", f"app-{number}.log")
             self.write("app.log", f"after {number}")
-        self.assertIn("app-2.log may be a rotated form of", self.run_once("app.log"))
+        self.run_in_doubt("app-2.log may be a rotated form of", "app.log")
         self.run_once("app*.log")
         self.expect("a", "after 1", "after 2")
 
@@ -211,11 +210,11 @@ class RotatedNames(ConnectWorld):
         self.await_line("c")
         self.assertEqual(worker.stop(), 0)
         self.assertNotIn("app-1.log.gz", worker.log())
-        self.run_once("app.log")
+        self.run_in_doubt("to accept that", "app.log")
         self.write("app.log", "missed too")
         self.move("app.log", "app-3.log.gz")
         self.write("app.log", "d")
-        self.assertRegex(self.run_once("app.log"), "app.log was .* the rest is lost")
+        self.run_in_doubt("app.log was .* the rest is lost", "app.log")
 
     # -- files from before the first run ---
 
@@ -246,7 +245,7 @@ class RotatedNames(ConnectWorld):
         shutil.copytree(self.logs, self.path("copy"), copy_function=shutil.copyfile)
         shutil.rmtree(self.logs)
         os.rename(self.path("copy"), self.logs)
-        self.run_once("*.log", "*.gz")
+        self.run_in_doubt("short.log was deleted or overwritten", "*.log", "*.gz")
         self.expect(*identity.numbered(0, 200), *["like a new file"] * 2)
 
     @long_test
@@ -322,7 +321,7 @@ class RotatedNames(ConnectWorld):
         self.write("app.log.1", "late")
         self.move("app.log.1", "app.log.2.gz")
         self.move("app.log.0", "app.log.1")
-        self.run_once("*.log")
+        self.run_in_doubt("was rotated within a line", "*.log")
         self.expect(*"abcde", "ends the wait", "first half, second half", "late")
 
 

@@ -153,9 +153,19 @@ class Rotation(ConnectWorld):
         self.said += worker.log()
         self.judge()
 
+    def run_to_end(self):
+        """Accepts all doubts. One may have held a file back."""
+        for _ in range(3):
+            ended = self.run_command("connect", "run", self.config(self.sections), "-e")
+            self.said += ended.err.decode(errors="replace")
+            if ended.status == 0:
+                return
+            self.follow_acceptance(ended.err.decode(errors="replace"))
+        self.fail(self.said[-2000:])
+
     def judge(self):
-        """No line is foreign or repeated. One may be missing only if no file has it, and then there is a warning."""
-        self.said += self.catch_up(self.sections)
+        """No line is foreign or repeated. One may be missing only if no file has it, and then there is a doubt."""
+        self.run_to_end()
         sent = defaultdict(list)
         for line in self.sent():
             sent[line.partition(" ")[0]].append(line)
@@ -163,15 +173,15 @@ class Rotation(ConnectWorld):
         for case in self.cases:
             lines = sent.pop(case.name, [])
             missing = Counter(case.written) - Counter(lines)
-            warnings = [line for line in self.said.splitlines() if f"/{case.name}/" in line and "lost" in line]
+            doubts = [line for line in self.said.splitlines() if f"/{case.name}/" in line and "in doubt" in line]
             if extra := Counter(lines) - Counter(case.written):
-                faults[case.name] = f"{sum(extra.values())} repeated or foreign, such as {min(extra)!r}; {warnings}"
+                faults[case.name] = f"{sum(extra.values())} repeated or foreign, such as {min(extra)!r}; {doubts}"
             elif skipped := set(missing) & case.on_disk():
                 faults[case.name] = f"{len(skipped)} skipped, such as {min(skipped)!r}"
-            elif missing and not warnings:
-                faults[case.name] = f"{len(missing)} lost without a warning, such as {min(missing)!r}"
-            elif warnings and case.reopens and case.mode in ("create", "nocreate", "copy", "dateext", "extension", "olddir"):
-                faults[case.name] = f"a false warning: {warnings[0]}"
+            elif missing and not doubts:
+                faults[case.name] = f"{len(missing)} lost without a doubt, such as {min(missing)!r}"
+            elif doubts and case.reopens and case.mode in ("create", "nocreate", "copy", "dateext", "extension", "olddir"):
+                faults[case.name] = f"a false doubt: {doubts[0]}"
         faults.update({repr(start[:40]): "foreign bytes" for start in list(sent)[:5]})
         self.assertFalse(faults, "".join(f"\n{name}: {fault}" for name, fault in faults.items()))
 

@@ -128,7 +128,8 @@ class OnAnyServer(S3World):
         self.catch_up(source)
         self.server.put(self.prefix + "a/sorts first", b"late\n")
         self.server.put(self.prefix + "b/a+b c%41.txt", b"replaced\n")
-        self.assertIn("was replaced", self.catch_up(source))
+        self.accept_doubt(source, "was replaced")
+        self.catch_up(source)
         values = [value for _, value in self.read("lake", 0)]
         self.assertEqual([value for value in values if value.startswith("large")], large)
         self.assertCountEqual([value for value in values if not value.startswith("large")],
@@ -165,11 +166,11 @@ class OnAnyServer(S3World):
                    "padded.gz": gzip.compress(b"2\n") + bytes(7) + gzip.compress(b"3\n") + bytes(5 << 20),
                    "frames": skippable + zstd_frame(b"4\n") + zstd_frame(b"5\n") + bytes(9),
                    "plain.gz": b"6\n", "gzip.zst": gzip.compress(b"7"),
-                   "like Parquet": b"PAR1\n", "like bzip2": b"BZh caf\xe9\n", "colours": b"\x1b[1m\x00\n"}
+                   "like Parquet": b"PAR1\n", "like bzip2": b"BZh caf\xe9\n", "colours": b"\x1b[1m\x01\n"}
         for key, content in objects.items():
             self.server.put(self.prefix + key, content)
         self.catch_up(self.connector("source.lake", topic="lake"))
-        self.assertCountEqual(self.values("lake"), [*"1234567", "PAR1", {"base64": "QlpoIGNhZuk="}, "\x1b[1m\x00"])
+        self.assertCountEqual(self.values("lake"), [*"1234567", "PAR1", {"base64": "QlpoIGNhZuk="}, "\x1b[1m\x01"])
 
     def test_other_formats_are_all_named_and_make_no_records(self):
         objects = unreadable_objects()
@@ -303,16 +304,56 @@ class WithFaults(S3World):
         versions = {"same": (b"a\nb", b"a\nb"), "packed": (gzip.compress(b"c\n", 1), gzip.compress(b"c\n", 9)),
                     "other": (b"d\ne\n", b"d\nf\n"), "longer": (b"g\n", b"g\nh\n"), "shorter": (b"i\nj\n", b"i\n"),
                     "joined": (b"k\nl\n", b"kl\n\n")}
-        for version, replaced in ((0, 0), (1, 4), (1, 0)):
-            for key, contents in versions.items():
-                self.upload(key, contents[version])
-            said = self.catch_up(source)
-            self.assertCountEqual(self.values("lake"), [*"abcdegijkl", *([*"dfghi", "kl", ""] if version else [])])
-            self.assertEqual(said.count("was replaced"), replaced, said)
-        self.server.buckets["bucket"].clear()
-        self.assertNotIn("was deleted", self.catch_up(source))
-        stored = {each["key"]: each["value"] for each in self.records("connect.lake")}
-        self.assertEqual([key for key, value in stored.items() if key.startswith("position/") and value], [])
+        for key, contents in versions.items():
+            self.upload(key, contents[0])
+        self.catch_up(source)
+        for key, contents in versions.items():
+            self.upload(key, contents[1])
+        self.assertEqual(self.is_blocked(source, "was replaced").err.count(b"in doubt"), 3)
+        self.assertCountEqual(self.values("lake"), "abcdeghijkl")
+        self.upload("other", versions["other"][0])
+        self.accept_doubt(source, "all 2 doubts")
+        for _ in range(2):
+            self.catch_up(source)
+            self.assertCountEqual(self.values("lake"), [*"abcdeghijkl", "i", "kl", ""])
+            self.upload("joined", versions["joined"][1])
+
+    def test_a_deleted_object_that_returns_is_not_read_again_and_another_under_its_name_is(self):
+        source = self.connector("source.lake", topic="lake")
+        for content in b"a\n", None, b"a\n", None, b"b\n":
+            self.upload("inbox", content) if content else self.server.buckets["bucket"].clear()
+            self.catch_up(source)
+        self.assertEqual(self.values("lake"), ["a", "b"])
+
+    def test_an_object_that_is_deleted_before_it_is_read_is_a_doubt(self):
+        def delete_at_read(request):
+            if request.path.endswith("/brief"):
+                self.server.buckets["bucket"].clear()
+
+        self.upload("brief", b"a\n")
+        self.server.fault = delete_at_read
+        self.accept_doubt(self.connector("source.lake", topic="lake"), "brief was deleted before its end was read")
+        self.catch_up(self.connector("source.lake", topic="lake"))
+
+    def test_a_running_worker_reads_a_replaced_object_once_that_is_accepted(self):
+        source = self.connector("source.lake", topic="lake")
+        self.upload("latest", b"a\nb\n")
+        self.catch_up(source)
+        self.upload("latest", b"b\nc\n")
+        worker = self.worker(self.config(source))
+        self.await_state("lake", "blocked")
+        self.assertEqual((self.values("lake"), self.tasks("lake")[0]["gauges"]["lag_bytes"]), (["a", "b"], 4))
+        self.follow_acceptance(worker.log())
+        self.read("lake", 4)
+        self.await_state("lake", "running")
+        self.assertEqual(worker.stop(), 0)
+        self.upload("latest", b"d\n")
+        self.assertIn("was replaced", self.catch_up(self.connector("source.lake", topic="lake", on_doubt="accept")))
+        self.assertEqual(self.values("lake"), list("abbcd"))
+
+    def test_binary_data_that_begins_with_text_is_a_bad_record(self):
+        self.upload("mixed", b"header\n" * 1000 + b"\x01\0\x02\n")
+        self.is_blocked(self.connector("source.lake", topic="lake"), "byte 7000: it has a NUL byte")
 
     @long_test
     def test_object_that_gets_a_new_etag_while_it_is_read_is_continued(self):

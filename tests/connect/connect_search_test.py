@@ -257,6 +257,33 @@ class OnAnyServer(SearchWorld):
         self.put_records("orders", ("b", None))
         self.check_finds(sink, "is an alias")
 
+    def test_a_restore_blocks_also_records_without_keys(self):
+        self.produce("orders", [{"n": 0}])
+        self.back_up()
+        self.produce("orders", [{"n": 1}])
+        self.catch_up(self.sink())
+        self.restore_elsewhere()
+        self.check_finds(self.sink(), "from before its restore, and may be ahead of it")
+        self.ok("connect", "reset", self.config(self.sink()), "search", "--yes")
+        self.catch_up(self.sink(index=self.index + "-2"))
+        self.assertEqual(list(self.server.documents(self.index + "-2").values()), [{"n": 0}])
+
+    def test_an_index_with_keys_remembers_deletions_for_an_hour_unless_it_has_its_own_time(self):
+        self.put_records("orders", ("a", '{"n":0}'))
+        self.ask("PUT", self.index + "-own", {"settings": {"index.gc_deletes": "5m"}})
+        for name, wanted in (self.index, "1h"), (self.index + "-own", "5m"):
+            self.catch_up({f"sink.for-{wanted}": self.sink(index=name)["sink.search"]})
+            self.assertEqual(self.ask("GET", name)[name]["settings"]["index"].get("gc_deletes"), wanted)
+
+    def test_a_computed_id_needs_one_partition_or_a_key_of_one_member(self):
+        self.ok("topic", "create", "orders", "-p", "2")
+        self.put_records("orders", ('{"id":7}', '{"n":0}'))
+        for settings in {"select": "*, n AS _key"}, {"key": "value->>'n'"}, {"select": "*, _key.id AS _key"}:
+            self.check_finds(self.sink(**settings), "may be the same in two of them")
+        self.ok("topic", "columns", "orders", "--set", "-", stdin=b'{"columns": [], "open": true, "key": [{"name": "id"}]}')
+        self.catch_up(self.sink(select="*, _key.id AS _key"))
+        self.assertEqual(self.server.documents(self.index), {"7": {"n": 0}})
+
     @long_test
     def test_after_a_restore_no_document_is_dropped_for_its_id_or_version(self):
         self.put_records("orders", ("key", '{"n":0}'))
@@ -284,6 +311,11 @@ class WithFaults(SearchWorld):
 
     def bulk_requests(self):
         return [request.body for request in self.server.requests if request.path.startswith("/_bulk")]
+
+    def test_pipeline_that_changes_the_id_blocks(self):
+        self.use_pipeline(lambda action, document: action.update(_id="other") or document)
+        self.put_records("orders", ("a", '{"n":0}'))
+        self.is_blocked(self.sink(), "was stored under the id .other.")
 
     def test_pipeline_that_drops_or_fails_does_not_count_as_written(self):
         failures = {2: Refusal(500, "fail_processor", "no"), 3: Refusal(400, "illegal_argument", "Provided Grok expressions do not match")}

@@ -225,13 +225,15 @@ class Select(CaptureWorld):
         self.assertEqual(self.copied(), ["2|2"])
         self.is_blocked(both(None), "another expression for the key")
 
-    @long_test
-    def test_the_setting_key_and_its_translation_only_warn_of_another_key(self):
-        self.sql("INSERT INTO t VALUES (1, 1)")
-        self.catch_up(self.source())
-        for settings in {"key": "key->>'id'"}, {"select": "*, _key.id AS _key"}:
+    def test_the_setting_key_and_its_translation_go_on_only_with_keys_of_the_same_form(self):
+        for number, settings in enumerate(({"key": "key->>'id'"}, {"select": "*, _key.id AS _key"})):
+            self.sql(f"INSERT INTO t VALUES ({number}, 1)")
             self.await_free_slot()
-            self.assertRegex(self.catch_up(self.source(**settings)), "warning: .*another expression for the key")
+            self.catch_up(self.source(**settings))
+        self.sql("INSERT INTO t VALUES (2, 1)")
+        self.await_free_slot()
+        self.is_blocked(self.source(key="key"), "a row would have two keys")
+        self.assertEqual([each["key"] for each in self.records("shop.t")], ["0", "1"])
 
     @long_test
     def test_a_computed_primary_key_needs_the_same_key(self):

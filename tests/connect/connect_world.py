@@ -1,5 +1,7 @@
 """A world with one node, and connect workers that end with the test."""
 import json
+import re
+import shlex
 from pathlib import Path
 
 from stream_world import StreamWorld
@@ -47,6 +49,15 @@ class ConnectWorld(StreamWorld):
 
     def is_blocked(self, sections, pattern):
         return self.fails(1, pattern, "connect", "run", self.config(sections), "-e")
+
+    def follow_acceptance(self, said):
+        self.ok(*shlex.split(re.findall(r"to accept that: pessoa (.*)", said)[-1]))
+
+    def accept_doubt(self, sections, pattern):
+        """A run ends in doubt, and the command that it prints settles that. Returns what it has said."""
+        said = self.is_blocked(sections, pattern).err.decode(errors="replace")
+        self.follow_acceptance(said)
+        return said
 
     def check_finds(self, sections, pattern):
         """`check` and `run -e` both name the problem."""

@@ -197,7 +197,7 @@ class SearchStandIn(StandIn, Indexes):
                 outcome = self.apply(action, source and json.loads(source, object_pairs_hook=without_duplicates))
             except Refusal as refusal:
                 outcome = refusal.answer
-            yield {verb: {"_index": action["_index"], **outcome}}
+            yield {verb: {"_index": action["_index"], "_id": action.get("_id"), **outcome}}
 
     def apply(self, action, document):
         pipeline = self.indexes[self.write_index_of(action["_index"])].settings.get("default_pipeline")

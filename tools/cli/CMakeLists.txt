@@ -124,6 +124,7 @@ pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
     status.cpp
     top.cpp
   LINK pessoa_cli_apply pessoa_backup pessoa_mirror pessoa_reports pessoa_load pessoa_schemas pessoa_dev pessoa_kubernetes
+    pessoa_types_envelope
        pessoa_status pessoa_client_worker pessoa_connect_status pessoa_node)
 
 add_executable(pessoa main.cpp)

@@ -1,6 +1,7 @@
 // The program behind `pessoa connect` and `pessoa lake`.
 #include "services/connect/command/verbs.hpp"
 #include "services/connect/connectors/built_in.hpp"
+#include "services/connect/connectors/envelope_conversion.hpp"
 #include "services/connect/connectors/schema_conversion.hpp"
 #include "services/connect/select/select_setting.hpp"
 #include "services/lake/iceberg_sink.hpp"
@@ -19,6 +20,8 @@ int main(int argc, char** argv) {
   const extension_reader read_extensions = [](settings& given, definition& into) {
     into.make_conversion = read_conversion(given, into.is_source());
     read_select(given, into);
+    into.uses_schemas = into.make_conversion != nullptr;
+    add_envelopes(into);
   };
   if (std::string_view{argv[0]} == "pessoa lake")
     return pessoa::lake::run_lake_command(argc, argv, types, read_extensions);

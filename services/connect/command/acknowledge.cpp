@@ -5,6 +5,7 @@
 #include "schema/topic_config.hpp"
 #include "services/connect/command/description.hpp"
 #include "services/connect/command/verbs.hpp"
+#include "services/connect/runtime/doubts.hpp"
 #include "services/connect/runtime/replaced_input.hpp"
 #include "services/connect/runtime/restored_topics.hpp"
 #include "services/connect/runtime/topic_patterns.hpp"
@@ -16,13 +17,21 @@ namespace pessoa::connect {
 
 namespace {
 
-result<void> forget_last_writes(const client::cluster& cluster, const std::string& connector) {
-  PESSOA_CHECK(describe_connector(cluster, connector));
-  PESSOA_TRY(const auto stored, read_committed_state(cluster, connector));
+// Returns the doubts. Each is in the partition of its task, which the positions do not tell.
+result<notes> settle_doubts(const client::cluster& cluster, const std::string& connector) {
+  PESSOA_TRY(const auto known, describe_connector(cluster, connector));
+  PESSOA_TRY(auto stored, read_committed_state(cluster, connector));
   PESSOA_TRY(auto writer, client::producer::create(cluster, client::settings{}));
+  const auto topic = state_topic_of(connector);
   for (const auto& [place, writes] : stored.outputs)
-    PESSOA_CHECK(writer.send(state_topic_of(connector), output_tombstone(place.first, place.second)).get());
-  return {};
+    PESSOA_CHECK(writer.send(topic, output_tombstone(place.first, place.second)).get());
+  notes settled;
+  for (const auto& [key, text] : take_doubts(stored.positions)) {
+    for (int32_t task = 0; task < known.source_tasks; ++task)
+      PESSOA_CHECK(writer.send(topic, position_record(task, key, std::nullopt)).get());
+    settled.push_back(decode_doubt(connector, text).message);
+  }
+  return settled;
 }
 
 // Returns the topics that were replaced.
@@ -73,9 +82,11 @@ int acknowledge_loss(program::console& term, const command_options& o, const con
   if (!cluster) return program::fail(term, cluster.error());
   program::announce(term, *cluster);
   if (!(*chosen)->is_source()) return acknowledge_former_rows(term, *cluster, **chosen);
-  if (const auto done = forget_last_writes(*cluster, o.name); !done)
-    return program::fail_at_runtime(term, done.error());
-  term.say(o.name + " goes on from its positions, without the records that its topics have lost so far");
+  const auto settled = settle_doubts(*cluster, o.name);
+  if (!settled) return program::fail_at_runtime(term, settled.error());
+  for (const auto& doubt : *settled)
+    term.say("accepted: " + doubt);
+  term.say(o.name + " goes on from its positions, without any records that its topics have lost so far");
   return program::exit_ok;
 }
 

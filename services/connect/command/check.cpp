@@ -8,6 +8,7 @@
 #include "schema/schema_guard.hpp"
 #include "services/connect/command/description.hpp"
 #include "services/connect/command/verbs.hpp"
+#include "services/connect/runtime/doubts.hpp"
 #include "services/connect/runtime/judging_sink.hpp"
 #include "services/connect/runtime/lost_input.hpp"
 #include "services/connect/runtime/replaced_input.hpp"
@@ -87,7 +88,7 @@ public:
       if (known && !of.is_source()) committed = known->state;
       if (!known && known.error().code != ec::not_found) add_problem(in_cluster, known.error());
       add_problem(in_cluster, check_replicas(of));
-      if (of.is_source()) add_problem(in_cluster, read_positions(of, committed, context));
+      if (of.is_source()) add_problem(in_cluster, read_positions(of, committed, context, in_cluster));
       for (const auto& topic : of.topics)
         add_problem(in_cluster, find_partitions(of, topic, known ? known->group : client::group_description{},
                                                 context, verdicts, in_cluster));
@@ -135,9 +136,12 @@ private:
 
   // -- sources ---
 
-  result<void> read_positions(const definition& of, stored_state& committed, check_context& context) const {
+  result<void> read_positions(const definition& of, stored_state& committed, check_context& context,
+                              check_report& report) const {
     PESSOA_TRY(committed, read_committed_state(*cluster_, of.name));
     context.committed = committed.positions;
+    for (const auto& [key, stored] : take_doubts(committed.positions))
+      report.problems.push_back(decode_doubt(of.name, stored));
     return {};
   }
 
@@ -158,12 +162,13 @@ private:
             blocked(joined("connector ", other->second.name, " writes topic ", topic,
                            " too, and a snapshot's tombstones would delete the other's keys"),
                     "give each source topics of its own"));
-      if (cluster_ != nullptr) add_problem(report, check_output_topic(of, topic, committed, report.notes));
+      if (cluster_ != nullptr)
+        add_problem(report, check_output_topic(of, topic, committed, instance.takes_snapshots()));
     }
   }
 
   result<void> check_output_topic(const definition& of, const std::string& name,
-                                  const stored_state& committed, notes& warnings) const {
+                                  const stored_state& committed, bool has_tables) const {
     const auto topic = cluster_->topic(name);
     if (!topic) return topic.error().code == ec::unknown_topic ? result<void>{} : topic.error();
     if (!topic->owner.empty() && topic->owner != of.as_owner())
@@ -173,10 +178,10 @@ private:
     const auto found = cluster_->topic(state_topic_of(of.name));
     const auto state_topic = found ? *found : client::topic_info{};
     if (written_id == topic->id && !has_restored_ids(committed, state_topic)) return {};
-    PESSOA_TRY(const auto warning,
+    PESSOA_TRY(const auto doubt,
                check_written_topic(of.name, {state_topic, written_id, !committed.positions.empty()}, *topic));
-    if (warning) warnings.push_back(*warning);
-    return {};
+    if (!doubt || (has_tables && written_id != topic->id)) return {};
+    return blocked(doubt->message, doubt->hint + "; or run the source, which tells how to accept that");
   }
 
   // -- select ---
@@ -188,6 +193,8 @@ private:
     auto* judge = dynamic_cast<judging_sink*>(&instance);
     for (const auto& partition : context.partitions) {
       if (partition.index != 0) continue;
+      if (const auto form = conversion ? conversion->open_input(partition.topic) : input_form{}; !form)
+        return report.problems.push_back(form.error());
       add_problem(report, selection->preview_input(partition.topic, report.notes));
       if (judge != nullptr && report.problems.empty())
         add_problem(report, judge_first_results(partition.topic, conversion.get(), *selection, *judge));
@@ -271,12 +278,17 @@ private:
     }
     PESSOA_CHECK(topic);
     PESSOA_TRY(const auto logs, client::admin{*cluster_}.describe_topic(name));
+    auto input = as_sinks_know(*topic);
+    if (of.make_conversion) {
+      PESSOA_TRY(const auto form, of.make_conversion(*cluster_)->open_input(input));
+      form.apply_to(input);
+    }
     for (const auto& log : logs.partitions) {
       const client::topic_partition at{name, log.partition.index};
       const auto stored = std::ranges::find(group.offsets, at, &client::group_offset::at);
       const auto next =
           stored == group.offsets.end() || stored->committed < 0 ? log.log_start : stored->committed;
-      context.partitions.push_back({as_sinks_know(*topic), at.partition, next > log.log_start ? next : 0});
+      context.partitions.push_back({input, at.partition, next > log.log_start ? next : 0});
     }
     if (group.offsets.empty()) return {};
     PESSOA_TRY(auto found, client::check_group_positions(*cluster_, state_topic_of(of.name), logs));

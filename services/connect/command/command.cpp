@@ -73,7 +73,7 @@ void add_verbs(program::command root, program::invocation& inv, const registry& 
   snapshot.add_flag("--all-rows", o->all_rows, "Also send the rows that a topic has already");
 
   const auto acknowledge = add_with_file(
-      "acknowledge", "Let a source go on without lost records, or a sink with the rows of a replaced topic",
+      "acknowledge", "Accept a source's doubts and lost records, or a sink's rows of a replaced topic",
       acknowledge_loss);
   acknowledge.add_text("NAME", o->name, "The connector").required();
 

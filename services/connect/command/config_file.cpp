@@ -81,7 +81,9 @@ std::map<std::string, uint32_t> routing_digest(const entries& given) {
                               "object_age", "partitions",    "replicas",   "shared"};
   // Other types may have settings of these names, whose checksums are stored.
   if (const auto type = given.find("type"); type != given.end() && plain_text(type->second) == "s3")
-    local.insert({"credentials_from", "profile", "encryption", "kms_key"});
+    local.insert({"credentials_from", "profile", "encryption", "kms_key", "on_doubt"});
+  if (const auto type = given.find("type"); type != given.end() && plain_text(type->second) == "file")
+    local.insert("on_doubt");
   if (const auto type = given.find("type"); type != given.end() && plain_text(type->second) == "iceberg")
     local.insert({"credentials_from", "profile", "encryption", "kms_key", "login", "keep_snapshots",
                   "rewrite_limit", "skip_gaps", "file_size", "keep_misfits"});

@@ -17,7 +17,7 @@ result<void> add_rights(const definition& of, program::needed_rights& into) {
     into.add_own(resource_kind::transactional_id, joined(home, '.', task));
   if (of.on_bad_record == bad_record_policy::dead_letter)
     into.add_own(resource_kind::topic, of.dead_letter_topic());
-  if (of.make_conversion) into.add_input(std::string{schemas_topic});
+  if (of.uses_schemas) into.add_input(std::string{schemas_topic});
   for (const auto& topic : of.topics)
     into.add_input(topic);
 

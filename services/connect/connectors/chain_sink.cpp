@@ -139,7 +139,7 @@ private:
       PESSOA_CHECK(check_other_restores(partition, origin.id));
       if (partition.index == 0) PESSOA_CHECK(check_added_partitions(partition.topic, origin.id));
     }
-    return find_former_offset(partition, stored_for, [&](const std::string& id, int64_t offset) {
+    return find_origin_offset(partition, stored_for, [&](const std::string& id, int64_t offset) {
       return joined("move the object that covers offset ", offset, " and all later ones out of ",
                     partition_directory(partition, id), ", or choose a new prefix or directory");
     });

@@ -30,6 +30,7 @@ result<input_description> input_descriptions::find(const std::string& topic, boo
     found = std::move(*registered);
   }
   if (!found) return out;
+  found->description.has_envelope = false; // the sink gets the rows
   out.records = std::move(found->description);
   out.publisher = std::move(found->publisher);
   out.is_from_registry = found->is_from_registry;

@@ -37,6 +37,8 @@ void line_splitter::end_line(const emit& each) {
   source_record made{.place = std::exchange(taken_, fed_)};
   if (line_.size() > line_bytes_max_)
     made.refusal = joined("the line has ", fed_ - made.place, " bytes, and the limit is ", line_bytes_max_);
+  if (made.refusal.empty() && line_.contains('\0'))
+    made.refusal = "it has a NUL byte, as binary data does, and no line of text";
   auto& text = made.record.value.emplace(std::exchange(line_, {}));
   if (text.ends_with('\r')) text.pop_back();
   if (made.place == 0 && text.starts_with("\xef\xbb\xbf")) text.erase(0, 3);

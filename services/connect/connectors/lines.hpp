@@ -10,7 +10,7 @@ inline constexpr size_t line_piece_bytes = 32 << 10;
 inline constexpr size_t default_line_bytes_max = 8 << 20;
 
 // Makes a record of each line: without LF or CR LF, and without a UTF-8 byte-order mark at the very front. The record's place is the
-// offset of the line. An oversized line is a bad record that has the line's beginning.
+// offset of the line. An oversized line is a bad record that has the line's beginning. So is a line with a NUL.
 class line_splitter {
 public:
   // `after_unfinished`: the line before `offset` was taken without its line break, which may still come.

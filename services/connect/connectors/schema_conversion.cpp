@@ -79,6 +79,10 @@ public:
   schema_conversion(conversion_settings of, client::cluster cluster)
       : of_(std::move(of)), cluster_(std::move(cluster)) {}
 
+  result<input_form> open_input(const client::topic_info& /*topic*/) override {
+    return input_form{.is_converted = true};
+  }
+
   result<key_and_value> decode(const client::received& record) override {
     PESSOA_TRY(auto key, decode_part(record, true));
     PESSOA_TRY(auto value, decode_part(record, false));

@@ -42,6 +42,7 @@ struct definition {
   bad_record_policy on_bad_record = bad_record_policy::stop;
   std::optional<int32_t> partitions, replicas;        // of topics that it creates
   conversion_maker make_conversion = {};              // may be empty
+  bool uses_schemas = false;                          // that conversion does
   std::shared_ptr<record_conversion> conversion = {}; // from that, once the cluster is known
   repeat_filter_maker make_repeat_filter = {};        // may be empty
   repeat_filter passes_repeat = {};                   // from that

@@ -19,12 +19,24 @@ struct key_and_value {
   const types::record_description* written_as = nullptr;
 };
 
+struct input_form {
+  bool is_converted = false; // decode() may change the topic's records
+  bool is_table = false;     // whatever its cleanup.policy
+
+  // Sinks know a table by that policy.
+  void apply_to(client::topic_info& topic) const {
+    if (is_table) topic.config["cleanup.policy"] = "compact";
+  }
+};
+
 // For one connector, on its thread. The calls block. The error invalid_record means a bad record; any other fails the task.
 class record_conversion {
 public:
   virtual ~record_conversion() = default;
 
   // -- of a sink ---
+  // Before the topic's records are decoded, and at each opening of a task.
+  virtual result<input_form> open_input(const client::topic_info& topic) = 0;
   virtual result<key_and_value> decode(const client::received& record) = 0;
   virtual result<notes> check_input(const std::string& topic) = 0;
   // Null unless it decodes values.

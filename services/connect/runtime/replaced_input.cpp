@@ -13,13 +13,6 @@ namespace pessoa::connect {
 
 namespace {
 
-struct stale_copy {
-  error why;
-  bool blocks = false;
-
-  [[nodiscard]] std::string as_warning() const { return why.message + "; " + why.hint; }
-};
-
 // Empty if a replacement of the topic does the destination no harm.
 std::string tracked_id(const definition& of, const client::topic_info& topic) {
   return of.is_staged || of.has_row_keys(topic) ? topic.id : std::string{};
@@ -31,22 +24,20 @@ std::string position_or_empty(const positions& stored, std::string_view prefix, 
   return found == stored.end() ? "" : found->second;
 }
 
-result<std::optional<stale_copy>> find_stale_copy(const std::string& connector, sink& to,
-                                                  const sink_partition& partition,
-                                                  const std::string& former_id) {
+result<std::optional<error>> find_stale_copy(const std::string& connector, sink& to,
+                                             const sink_partition& partition, const std::string& former_id) {
   PESSOA_TRY(const auto rows, find_rows_of_topic(to, partition, former_id));
-  if (rows.emptying_all.empty()) return std::optional<stale_copy>{};
-  const bool blocks = dynamic_cast<keyed_sink*>(&to) != nullptr;
+  if (rows.emptying_all.empty()) return std::optional<error>{};
+  const bool sees_rows = dynamic_cast<keyed_sink*>(&to) != nullptr;
   const auto message =
       joined("topic ", partition.topic.name, " was deleted and created again, and ", rows.place,
-             blocks ? " still has" : " may have", " rows of the former topic, ", rows.harm);
-  const auto exact = blocks && !rows.is_shared ? rows.emptying + ", and the sink goes on by itself"
-                                               : joined("stop the sink, ", rows.emptying_all,
-                                                        ", and run: ", reset_command(connector));
+             sees_rows ? " still has" : " may have", " rows of the former topic, ", rows.harm);
+  const auto exact = sees_rows && !rows.is_shared ? rows.emptying + ", and the sink goes on by itself"
+                                                  : joined("stop the sink, ", rows.emptying_all,
+                                                           ", and run: ", reset_command(connector));
   return std::optional{
-      stale_copy{blocked(message, joined("for an exact copy, ", exact, "; to go on with those rows instead: ",
-                                         command_for("connect acknowledge FILE", connector))),
-                 blocks}};
+      blocked(message, joined("for an exact copy, ", exact, "; to go on with those rows instead: ",
+                              command_for("connect acknowledge FILE", connector)))};
 }
 
 // Earlier releases have stored only their marks for missed deletions, which name a compacted topic by its id. If the topic
@@ -105,13 +96,13 @@ routine<void> adopt_input(context& shared, std::shared_ptr<sink> destination,
   if (known_id.empty() && former_id.empty()) {
     PESSOA_AWAIT_TRY(former_id, find_copied_topic(shared, destination, partition));
   }
-  std::optional<stale_copy> stale;
+  std::optional<error> stale;
   if (!former_id.empty()) {
-    const std::function<result<std::optional<stale_copy>>()> ask = [connector = shared.of().name, destination,
-                                                                    partition, former_id] {
+    const std::function<result<std::optional<error>>()> ask = [connector = shared.of().name, destination,
+                                                               partition, former_id] {
       return find_stale_copy(connector, *destination, *partition, former_id);
     };
-    PESSOA_AWAIT_TRY(stale, shared.call<std::optional<stale_copy>>(ask));
+    PESSOA_AWAIT_TRY(stale, shared.call<std::optional<error>>(ask));
   }
   std::vector<client::record> records;
   if (stale) {
@@ -119,17 +110,12 @@ routine<void> adopt_input(context& shared, std::shared_ptr<sink> destination,
     PESSOA_AWAIT_TRY(const auto now, read_state(shared));
     const auto present_id = position_or_empty(now.positions, input_prefix, topic.name);
     if (present_id != known_id && present_id != former_id) co_return result<void>{};
-    if (stale->blocks && present_id.empty()) {
+    if (present_id.empty()) {
       // Only a stored id can be acknowledged.
       records.push_back(position_record(0, joined(input_prefix, topic.name), former_id));
       PESSOA_AWAIT_CHECK(shared.writer.write(shared.state_topic.info.name, records));
     }
-    if (stale->blocks) co_return stale->why;
-    const auto warning = shared.options.with_path(stale->as_warning());
-    records.push_back(position_record(0, joined(replacement_warning_prefix, topic.name), warning));
-    sink_events told;
-    told.warnings.push_back(warning);
-    shared.report(told);
+    co_return *stale;
   }
   records.push_back(input_record(shared.of(), topic));
   PESSOA_AWAIT_CHECK(shared.writer.write(shared.state_topic.info.name, std::move(records)));
@@ -178,10 +164,8 @@ void check_replaced_input(const std::string& connector, const stored_state& stor
       without_exceptions([&] { return find_stale_copy(connector, destination, partition, former_id); });
   if (!stale)
     report.problems.push_back(stale.error());
-  else if (*stale && (*stale)->blocks)
-    report.problems.push_back((*stale)->why);
   else if (*stale)
-    report.notes.push_back((*stale)->as_warning());
+    report.problems.push_back(**stale);
 }
 
 } // namespace pessoa::connect

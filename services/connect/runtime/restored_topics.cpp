@@ -33,10 +33,27 @@ int64_t next_id_change(const sink_partition& partition, int64_t from) {
   return next;
 }
 
-result<std::optional<int64_t>> find_former_offset(
-    const sink_partition& partition,
-    const std::function<result<std::optional<int64_t>>(const std::string& topic_id)>& stored_for,
-    const std::function<std::string(const std::string& topic_id, int64_t offset)>& remedy) {
+result<std::optional<int64_t>> find_former_offset(const sink_partition& partition,
+                                                  const std::map<std::string, int64_t>& stored,
+                                                  const offset_remedy& remedy) {
+  const auto& topic = partition.topic;
+  const offset_finder stored_for = [&stored](const std::string& id) {
+    const auto found = stored.find(id);
+    return result<std::optional<int64_t>>{found == stored.end() ? std::nullopt
+                                                                : std::optional{found->second}};
+  };
+  for (const auto& [id, offset] : stored)
+    if (!topic.origins.empty() && !descends_from(topic, id))
+      return blocked(joined("topic ", topic.name,
+                            " was restored, and the destination has records of it under the id ", id,
+                            ", which is none of its origins, as after another restore"),
+                     "undo those records, or accept them; then delete the offsets of that id");
+  return find_origin_offset(partition, stored_for, remedy);
+}
+
+result<std::optional<int64_t>> find_origin_offset(const sink_partition& partition,
+                                                  const offset_finder& stored_for,
+                                                  const offset_remedy& remedy) {
   for (const auto& origin : partition.topic.origins) {
     PESSOA_TRY(const auto stored, stored_for(origin.id));
     if (!stored) continue;
@@ -71,30 +88,26 @@ bool has_restored_ids(const stored_state& stored, const client::topic_info& posi
          && stored.written_offset < end_in(positions.origins.front().ends, stored.written_partition);
 }
 
-result<std::optional<std::string>> check_written_topic(const std::string& connector,
-                                                       const source_history& history,
-                                                       const client::topic_info& written) {
-  using warning = std::optional<std::string>;
+result<std::optional<error>> check_written_topic(const std::string& connector, const source_history& history,
+                                                 const client::topic_info& written) {
+  using doubt = std::optional<error>;
   const auto& [positions, written_id, has_positions] = history;
   if (written_id == written.id && !is_from_bucket(written))
-    return warning{"the positions were restored without topic " + written.name
-                   + ", so the connector may repeat what that has"};
-  if (written.restore_source == 0) {
-    if (written_id.empty()) return warning{};
-    return warning{"topic " + written.name
-                   + " is not the one that the connector has written so far: it gets only the records "
-                     "behind the stored positions"};
-  }
+    return doubt{blocked("the positions were restored without topic " + written.name
+                             + ", so the source may repeat what that has",
+                         "to avoid that, first delete the topic and restore it from the same backup")};
+  if (written.restore_source == 0) return doubt{};
   if (!has_positions)
-    return warning{"topic " + written.name
-                   + " was restored, and the connector has no positions: it begins at the start, and "
-                     "may repeat what the topic has"};
+    return doubt{
+        blocked("topic " + written.name
+                    + " was restored, and the source has no positions, so it may repeat what the topic has",
+                "delete topic " + state_topic_of(connector) + " and restore it from the same backup")};
   const bool both_have_cuts = !positions.origins.empty() && !written.origins.empty();
   const bool is_known = !written_id.empty();
   const bool differs = both_have_cuts ? positions.origins.front().cut != written.origins.front().cut
                                             || (is_known && !descends_from(written, written_id))
                                       : is_known && positions.restore_source == 0;
-  if (!differs) return warning{};
+  if (!differs) return doubt{};
   if (written.mirror || positions.mirror)
     return blocked("topics " + positions.name + " and " + written.name
                        + " were not promoted by one 'pessoa mirror promote' without --force, so records "

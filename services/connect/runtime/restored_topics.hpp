@@ -18,6 +18,13 @@ inline constexpr const char* if_records_are_shared =
   return client::check_topic(id, topic).is != client::position_fate::replaced;
 }
 
+using offset_finder = std::function<result<std::optional<int64_t>>(const std::string& topic_id)>;
+using offset_remedy = std::function<std::string(const std::string& topic_id, int64_t offset)>;
+// As find_former_offset(), for a sink that cannot list its ids, and looks for other restores by itself.
+result<std::optional<int64_t>> find_origin_offset(const sink_partition& partition,
+                                                  const offset_finder& stored_for,
+                                                  const offset_remedy& remedy);
+
 // The first offset above `from` at which topic_id_at() may change; INT64_MAX if there is none.
 [[nodiscard]] int64_t next_id_change(const sink_partition& partition, int64_t from);
 
@@ -34,10 +41,9 @@ struct source_history {
 };
 
 // For a topic that a source is about to write, and whose id is not stored with its positions, or only among restored ids.
-// Returns a warning, if any.
+// Returns a doubt, if the source could repeat the topic's records.
 // Error: blocked, if the topic was restored to another moment than the positions.
-result<std::optional<std::string>> check_written_topic(const std::string& connector,
-                                                       const source_history& history,
-                                                       const client::topic_info& written);
+result<std::optional<error>> check_written_topic(const std::string& connector, const source_history& history,
+                                                 const client::topic_info& written);
 
 } // namespace pessoa::connect

@@ -7,6 +7,7 @@
 #include "schema/base/shell_word.hpp"
 #include "schema/row_headers.hpp"
 #include "services/connect/runtime/key_digest.hpp"
+#include "services/connect/runtime/table_topics.hpp"
 #include "services/connect/runtime/topic_patterns.hpp"
 
 namespace pessoa::connect {
@@ -108,19 +109,32 @@ std::optional<key_change> find_key_change(const stored_state& stored, const defi
     const auto former = selected_key(stored.digest, topic), present = selected_key(of.digest, topic);
     if (!former || !present || (former == present && former_setting == setting)) continue;
     if (!of.is_source() || !of.make_source()->takes_snapshots()) break;
-    // The setting `key` only warns. That includes its translation to `select`, which may well give the same keys.
+    // The setting `key` and its translation to `select` may well give the same keys, so their form decides.
     const bool blocks = setting == 0 && (former_setting == 0 || (*present == 0 && of.make_selection));
     return key_change{
         blocked(
             joined("connector ", of.name, " has written topic ", topic,
                    " with another expression for the key; if the keys differ, the next snapshot deletes the "
                    "former ones, and a sink can lose all its rows"),
-            joined("go back to the former key; or stop the workers, delete the source's topics, as in ",
-                   cited(command_for("topic delete", topic, "--yes")),
-                   ", empty and reset their sinks, and run: ", reset_command(of.name))),
+            remedy_for_other_keys(of.name, topic)),
         blocks};
   }
   return std::nullopt;
+}
+
+routine<void> store_key_forms(context& shared, const stored_state& stored) {
+  std::vector<client::record> forms;
+  for (const auto& written : stored.written_ids) {
+    PESSOA_AWAIT(const auto topic, find_topic(shared.cluster, written.first));
+    if (!topic && topic.error().code == ec::unknown_topic) continue;
+    if (!topic) co_return topic.error();
+    captured_rows rows;
+    PESSOA_AWAIT_CHECK(survey_rows(shared, *topic, rows));
+    if (!rows.key_form.empty())
+      forms.push_back(position_record(0, key_form_position(written.first), rows.key_form));
+  }
+  PESSOA_AWAIT_CHECK(shared.writer.write(shared.state_topic.info.name, std::move(forms)));
+  co_return result<void>{};
 }
 
 } // namespace
@@ -158,15 +172,17 @@ error missing_input(const std::string& topic) {
 
 routine<stored_state> read_state(context& shared) { return read_state_in(shared, shared.state_topic); }
 
-routine<void> find_writers(context& shared, const client::known_topic& topic,
-                           std::set<std::string>& writers) {
-  const client::record_visitor note = [&writers](const client::received& record) {
-    if (!captured_row::header_of(record, "lsn").empty())
-      writers.insert(std::string{captured_row::header_of(record, captured_row::source_header)});
+routine<void> survey_rows(context& shared, const client::known_topic& topic, captured_rows& into) {
+  std::optional<std::string> last_key;
+  const client::record_visitor note = [&](const client::received& record) {
+    if (captured_row::header_of(record, "lsn").empty()) return result<void>{};
+    into.writers.insert(std::string{captured_row::header_of(record, captured_row::source_header)});
+    if (record.key && record.value) last_key = *record.key;
     return result<void>{};
   };
   for (const auto& partition : topic.info.partitions)
     PESSOA_AWAIT_CHECK(read_up_to(shared.cluster, topic, partition.index, std::nullopt, note));
+  if (last_key) into.key_form = form_of_key(*last_key);
   co_return result<void>{};
 }
 
@@ -224,8 +240,7 @@ routine<stored_state> register_connector(context& shared) {
     if (!group && group.error().code != ec::not_found) co_return group.error();
     if (group && !group->members.empty()) co_return same.error();
     shared.options.log("settings have changed since the last run: " + stored.differences(of));
-    if (const auto change = find_key_change(stored, of))
-      shared.options.log(joined("warning: ", change->why.message, "; ", change->why.hint));
+    if (find_key_change(stored, of)) PESSOA_AWAIT_CHECK(store_key_forms(shared, stored));
   }
   if (!same || stored.type.empty()) {
     const std::vector<client::record> settings(

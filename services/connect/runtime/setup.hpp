@@ -20,8 +20,12 @@ result<void> check_same_settings(const stored_state& stored, const definition& o
 // connector of its type has written the topic. Likewise if the user may not read the positions of one of `writers`.
 routine<void> check_sole_source(context& shared, std::string topic, std::string topic_id,
                                 const std::set<std::string>& writers);
-// Adds the connectors that the topic's records name.
-routine<void> find_writers(context& shared, const client::known_topic& topic, std::set<std::string>& writers);
+
+struct captured_rows {
+  std::set<std::string> writers; // the connectors that they name
+  std::string key_form;          // as form_of_key() gives it; empty: there is no row
+};
+routine<void> survey_rows(context& shared, const client::known_topic& topic, captured_rows& into);
 
 error missing_input(const std::string& topic);
 // The topics of a sink, with its patterns expanded.

@@ -2,6 +2,7 @@
 
 #include "client/rpc/place_questions.hpp"
 #include "client/scan.hpp"
+#include "client/worker/offset_notes.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/shell_word.hpp"
 #include "schema/row_headers.hpp"
@@ -9,12 +10,14 @@
 #include "services/connect/runtime/comparing_sink.hpp"
 #include "services/connect/runtime/input_transform.hpp"
 #include "services/connect/runtime/lost_input.hpp"
+#include "services/connect/runtime/repeating_sink.hpp"
 #include "services/connect/runtime/replaced_input.hpp"
 #include "services/connect/runtime/restored_topics.hpp"
 #include "services/connect/runtime/resuming_sink.hpp"
 #include "services/connect/runtime/stepping_sink.hpp"
 
 #include <algorithm>
+#include <charconv>
 
 namespace pessoa::connect {
 
@@ -28,6 +31,7 @@ constexpr std::chrono::minutes offset_renewal_interval{10};
 constexpr std::chrono::milliseconds holding_time_max{100};
 constexpr std::chrono::seconds placement_time_max{1};
 constexpr size_t dead_letters_remembered = 100'000;
+constexpr std::string_view batch_end_label = " batch=";
 
 // A call of the sink that also takes its events, whatever the outcome.
 template <class Call>
@@ -152,6 +156,8 @@ struct sink_runner::session {
     return {partition->topic.id, from, epoch, deletions};
   }
 
+  // A batch that may have been sent is not gathered to its end yet.
+  [[nodiscard]] bool lacks_batch() const { return next < batch_end && !at_end; }
   [[nodiscard]] bool holds_records() const { return first_held < fetched.size(); }
   [[nodiscard]] int64_t fetched_position() const {
     return std::max(next, holds_records() ? fetched[first_held].offset : fetched_end);
@@ -183,6 +189,8 @@ struct sink_runner::session {
   std::optional<client::key_mark> checked_keys;
   int64_t from = 0, next = 0; // the offsets that are gathered
   std::shared_ptr<buffer> gathered = std::make_shared<buffer>();
+  int64_t batch_end = 0; // of the last batch for a repeating_sink; it is committed before that is sent
+  input_form form;
   size_t bytes = 0, payload_bytes = 0;
   std::optional<instant> since;
   bool has_looked_for_cuts = false;
@@ -256,8 +264,9 @@ routine<void> sink_runner::copy_records(session& at) {
     if (staging_) show_wait();
     attempts_.status.gauges["lag"] =
         std::max<int64_t>(0, at.reader->end() - (staging_ ? at.group_offset : at.from));
-    if (closing() && at.from == at.next) co_return result<void>{};
-    const duration until_due = at.since ? *at.since + share_->limits.wait - cluster.now() : duration::max();
+    if (closing() && (at.from == at.next || at.lacks_batch())) co_return result<void>{};
+    const duration until_due =
+        at.since && !at.lacks_batch() ? *at.since + share_->limits.wait - cluster.now() : duration::max();
     PESSOA_AWAIT_CHECK(cluster.yield(advanced || flushes ? duration::zero() : until_due));
   }
 }
@@ -363,6 +372,7 @@ routine<void> sink_runner::open(session& at) {
   at.topic = topic.id;
   at.mark_key = joined(deletion_mark_prefix, topic.info.id, '/', at_.partition);
   PESSOA_AWAIT_TRY(const auto group_offset, find_group_offset(at));
+  PESSOA_AWAIT_CHECK(open_conversion(at, topic.info));
   at.partition = std::make_shared<sink_partition>(
       sink_partition{as_sinks_know(std::move(topic.info)), at_.partition, group_offset});
   at.staging = staging_;
@@ -413,6 +423,16 @@ routine<void> sink_runner::open(session& at) {
   co_return result<void>{};
 }
 
+routine<void> sink_runner::open_conversion(session& at, client::topic_info& topic) {
+  if (!context_.of().conversion) co_return result<void>{};
+  const std::function<result<input_form>()> ask = [conversion = context_.of().conversion, topic] {
+    return conversion->open_input(topic);
+  };
+  PESSOA_AWAIT_TRY(at.form, context_.call<input_form>(ask));
+  at.form.apply_to(topic);
+  co_return result<void>{};
+}
+
 routine<void> sink_runner::open_selection(session& at) {
   const std::function<result<void>()> open_input = [selection = context_.of().selection,
                                                     to = share_->destination,
@@ -431,7 +451,7 @@ routine<void> sink_runner::check_position(session& at, bool is_stored) {
   const bool has_epoch = at.epoch >= 0;
   if (at.from > partition.group_offset) {
     if (partition.topic_id_at(at.from - 1) != partition.topic.id) {
-      at.epoch = -1; // find_former_offset() has checked the records of an origin
+      at.epoch = -1; // find_origin_offset() has checked the records of an origin
     } else if (!has_epoch) {
       PESSOA_AWAIT_TRY(at.epoch, infer_epoch(at));
     }
@@ -478,7 +498,7 @@ routine<int32_t> sink_runner::infer_epoch(session& at) {
   PESSOA_AWAIT_TRY(const auto is_equal, has_written_log(at, *first, range.front().offset.value_or(0)));
   if (is_equal.value_or(false)) co_return end.epoch;
   // Expressions and schemas may give other results than when the records were written.
-  if (is_equal.has_value() && !context_.of().transform && !context_.of().conversion) co_return 0;
+  if (is_equal.has_value() && !context_.of().transform && !at.form.is_converted) co_return 0;
   PESSOA_AWAIT(auto epoch, find_epoch_before(at.partition->group_offset, end.epoch));
   co_return epoch;
 }
@@ -571,6 +591,8 @@ routine<int64_t> sink_runner::find_group_offset(session& at) {
   if (!offsets.empty() && offsets.front().offset >= 0) {
     at.epoch = offsets.front().epoch;
     at.checked_keys = client::key_mark::from_metadata(offsets.front().metadata);
+    const auto batch_end = client::find_offset_note(offsets.front().metadata, batch_end_label);
+    std::from_chars(batch_end.begin(), batch_end.end(), at.batch_end);
     at.deletions = client::deletion_watch::from_metadata(offsets.front().metadata);
     if (!at.deletions.began_at() && !offsets.front().metadata.starts_with(client::deletions_accepted))
       recover_mark(at, offsets.front().offset, offsets.front().offset == 0);
@@ -642,6 +664,8 @@ pending<bool> sink_runner::commit(const session& at, int64_t offset) {
     mark->end = std::min(mark->end, offset);
     mark->append_to(position.metadata);
   }
+  if (at.batch_end > offset)
+    client::append_offset_note(position.metadata, batch_end_label, std::to_string(at.batch_end));
   return context_.cluster.call<bool>([group = context_.group.shared_from_this(), position](client::engine&) {
     return group->commit({position});
   });
@@ -654,7 +678,8 @@ result<bool> sink_runner::gather(session& at) {
   if (staging_) PESSOA_CHECK(staging_->check(at.generation));
   const auto before = at.next;
   const auto end = gate() != nullptr ? gate()->end_of(at_) : INT64_MAX;
-  while (!at.missed && !closing() && !memory_is_full() && at.payload_bytes < share_->limits.bytes) {
+  while (!at.missed && !closing()
+         && (at.lacks_batch() || (!memory_is_full() && at.payload_bytes < share_->limits.bytes))) {
     if (!at.holds_records()) PESSOA_CHECK(fetch(at));
     const auto count_before = at.gathered->entries.size();
     if (end) take_fetched(at, *end);
@@ -718,7 +743,7 @@ routine<void> sink_runner::check_deletions(session& at) {
 }
 
 bool sink_runner::is_due(const session& at) const {
-  if (!at.since) return false;
+  if (!at.since || at.lacks_batch()) return false;
   const auto end = share_->ends.find(at_);
   if (closing() || at.payload_bytes >= share_->limits.bytes
       || context_.cluster.now() >= *at.since + share_->limits.wait || (at.at_end && attempts_.failing())
@@ -752,7 +777,7 @@ routine<void> sink_runner::flush(session& at) {
     };
     PESSOA_AWAIT_TRY(appends, context_.call<bool>(ask));
   }
-  if (!context_.of().transform && !context_.of().conversion && !has_repeats)
+  if (!context_.of().transform && !at.form.is_converted && !has_repeats)
     gathered.ready = gathered.entries.size();
   const std::function<result<void>()> transform =
       [all = at.gathered, of = context_.options.of, appends, topic = at_.topic,
@@ -804,6 +829,7 @@ routine<void> sink_runner::check_keys(session& at) {
 routine<void> sink_runner::notice_promotion(session& at) {
   at.mirrored_end = at.reader->end();
   PESSOA_AWAIT_TRY(auto topic, find_topic(context_.cluster, at_.topic));
+  at.form.apply_to(topic.info);
   if (topic.id == at.topic && !is_unpromoted(topic.info))
     at.partition = std::make_shared<sink_partition>(
         sink_partition{as_sinks_know(std::move(topic.info)), at_.partition, at.partition->group_offset});
@@ -817,7 +843,8 @@ routine<size_t> sink_runner::write_part(session& at, size_t first, size_t& count
   const bool stops = context_.of().on_bad_record == bad_record_policy::stop;
   std::vector<size_t> offered;
   auto last = first;
-  const auto limit = next_id_change(*at.partition, at.from);
+  const auto limit =
+      std::min(next_id_change(*at.partition, at.from), at.batch_end > at.from ? at.batch_end : INT64_MAX);
   const auto fits = [&](size_t entry) {
     return entry < gathered.ready && entries[entry].record->offset < limit;
   };
@@ -831,6 +858,9 @@ routine<size_t> sink_runner::write_part(session& at, size_t first, size_t& count
   PESSOA_AWAIT_CHECK(set_aside(at, first, last));
 
   const auto next = std::min(limit, last < entries.size() ? entries[last].record->offset : at.next);
+  if (const auto* to = dynamic_cast<repeating_sink*>(share_->destination.get());
+      to != nullptr && to->repeats_batches() && !offered.empty() && std::exchange(at.batch_end, next) != next)
+    PESSOA_AWAIT_CHECK(commit(at, at.from));
   if (staging_) PESSOA_CO_CHECK(staging_->check(at.generation));
   const auto events = std::make_shared<sink_events>();
   auto write = with_events(share_->destination, events,

@@ -35,6 +35,7 @@ private:
   [[nodiscard]] cut_gate* gate() const { return staging_ ? staging_->gate() : nullptr; }
   routine<void> check_no_cuts(session& at);
   routine<int64_t> find_log_start();
+  routine<void> open_conversion(session& at, client::topic_info& topic);
   routine<void> open_selection(session& at);
   routine<int64_t> find_group_offset(session& at);
   routine<void> save_mark(session& at);

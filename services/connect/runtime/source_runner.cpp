@@ -1,19 +1,15 @@
 #include "services/connect/runtime/source_runner.hpp"
 
 #include "client/scan.hpp"
-#include "schema/base/joined.hpp"
+#include "client/worker/state_proof.hpp"
 #include "schema/base/shell_word.hpp"
 #include "schema/id_headers.hpp"
-#include "services/connect/runtime/description_publisher.hpp"
-#include "services/connect/runtime/key_sweep.hpp"
+#include "services/connect/runtime/doubts.hpp"
 #include "services/connect/runtime/obstructed_source.hpp"
-#include "services/connect/runtime/output_claims.hpp"
-#include "services/connect/runtime/output_watch.hpp"
 #include "services/connect/runtime/reading_source.hpp"
 #include "services/connect/runtime/restored_topics.hpp"
-#include "services/connect/runtime/row_index.hpp"
 #include "services/connect/runtime/setup.hpp"
-#include "services/connect/runtime/table_topics.hpp"
+#include "services/connect/runtime/source_session.hpp"
 
 #include <algorithm>
 
@@ -107,75 +103,7 @@ result<void> encode_batch(record_conversion& conversion, source_batch& batch) {
   return {};
 }
 
-std::string transactional_id(const context& of, int32_t task) {
-  return joined(of.state_topic.info.name, '.', task);
-}
-
-bool has_own_request(const position_changes& changes) {
-  return std::ranges::any_of(
-      changes, [](const auto& each) { return each.second && each.first.starts_with(refill_prefix); });
-}
-
-result<bool> has_new_request(client::partition_reader& own_positions) {
-  for (;;) {
-    PESSOA_TRY(const auto slice, own_positions.read());
-    if (slice.records.empty()) return false;
-    if (std::ranges::any_of(slice.records, is_request_record)) return true;
-  }
-}
-
 } // namespace
-
-// Everything that a failure drops.
-struct source_runner::session {
-  session(context& of, int32_t number)
-      : shared(of), writer(of.cluster, transactional_id(of, number)), output(of, number),
-        claims(of, transactional_id(of, number)), cuts(of.cluster), descriptions(of) {}
-  session(const session&) = delete;
-  session& operator=(const session&) = delete;
-  ~session() { shared.release(std::move(from)); }
-
-  context& shared;
-  client::transaction_writer writer;
-  output_watch output;
-  output_claims claims;
-  cut_writer cuts;
-  description_publisher descriptions;
-  instant output_checked_at{};
-  std::shared_ptr<std::unique_ptr<source>> from = std::make_shared<std::unique_ptr<source>>();
-  std::set<std::string> topics;                                                          // that exist
-  std::shared_ptr<std::atomic<int64_t>> end = std::make_shared<std::atomic<int64_t>>(0); // of the positions
-  std::map<std::string, std::string> written_ids;                                        // by name
-  std::map<std::string, int32_t> key_ids;
-  bool had_positions = false;
-  bool had_no_ids = false; // beside its positions: release 0.3 stored none
-  std::set<std::string> compacted_topics;
-  std::set<std::string> wider_topics; // they have more partitions than the source has asked for
-  std::optional<client::partition_reader> own_positions; // for requests
-  std::optional<table_topics> tables;
-  std::unique_ptr<key_sweep> sweep;
-  std::unique_ptr<row_index> index;
-  std::optional<error> obstacle;
-  bool is_partial = true; // as the last batch has said
-  // -- the open transaction ---
-  bool has_new_ids = false;
-  std::optional<instant> commit_due;
-  position_changes positions;
-  std::map<client::topic_partition, client::group_position> input_offsets;
-  record_counts counts;
-  size_t bytes = 0;
-
-  // Whether the records so far show one commit.
-  [[nodiscard]] bool is_whole() const {
-    return !is_partial && !sweep && !index && !has_own_request(positions);
-  }
-
-  [[nodiscard]] client::delivery_callback note_end() const {
-    return [end = end](const result<client::delivery>& stored) {
-      if (stored) *end = stored->offset + 1;
-    };
-  }
-};
 
 routine<void> source_runner::serve() {
   for (bool is_requested = true; is_requested;) {
@@ -211,15 +139,18 @@ routine<bool> source_runner::serve_session() {
       if (!caught_up) read_due = cluster.now() + empty_read_pause;
       PESSOA_AWAIT_CHECK(take(at, *got));
       at.is_partial = got->batch.is_partial;
-      note_obstacle(at, got->obstacle);
+      // With -e the worker ends at a blocked task, so that first reads all that it can.
+      const bool shows_doubts = caught_up || at.obstacle || !options.ends_when_caught_up;
+      note_obstacle(at, got->obstacle || !shows_doubts ? got->obstacle
+                                                       : first_doubt(context_.of().name, at.doubts));
       if (const auto& step = got->batch.sweep; step && step->does != sweep_step::action::mark)
         PESSOA_AWAIT_CHECK(start_sweep(at, *step));
       if (const auto& step = got->batch.index) PESSOA_AWAIT_CHECK(replace_index(at, *step));
     }
     if (at.index) PESSOA_AWAIT_CHECK(advance_index(at));
     if (at.sweep) PESSOA_AWAIT_CHECK(advance_sweep(at));
-    PESSOA_CO_TRY(bool is_requested, at.own_positions ? has_new_request(*at.own_positions) : false);
-    is_requested = is_requested || has_own_request(at.positions);
+    PESSOA_CO_TRY(bool is_requested, at.own_positions ? read_own_positions(at) : false);
+    is_requested = is_requested || at.has_own_request();
     PESSOA_AWAIT_CHECK(follow_cuts(at));
     if (at.commit_due
         && (closing() || is_requested || caught_up || (at.is_whole() && at.cuts.is_overdue())
@@ -232,7 +163,8 @@ routine<bool> source_runner::serve_session() {
     if (!at.commit_due && !at.sweep && !at.index && !closing() && at.claims.is_refresh_due())
       PESSOA_AWAIT_CHECK(at.claims.refresh());
     if (caught_up && !at.obstacle) attempts_.succeeded();
-    attempts_.status.caught_up = caught_up || (attempts_.status.caught_up && options.ends_when_caught_up);
+    attempts_.status.caught_up =
+        at.doubts.empty() && (caught_up || (attempts_.status.caught_up && options.ends_when_caught_up));
     if (closing() && !at.commit_due) co_return false;
     const auto read_at = !reading ? read_due : reading->poll() ? cluster.now() : instant::max();
     PESSOA_AWAIT_CHECK(cluster.yield(std::min(read_at, commit_time(at)) - cluster.now()));
@@ -251,102 +183,31 @@ void source_runner::note_obstacle(session& at, std::optional<error> found) {
   at.obstacle = std::move(found);
 }
 
-// -- opening ---
-
-routine<void> source_runner::open(session& at) {
-  const auto& name = context_.state_topic.info.name;
-  PESSOA_AWAIT_TRY(const auto state_topic, find_topic(context_.cluster, name));
-  if (state_topic.id != context_.state_topic.id)
-    co_return blocked("topic " + name + " was deleted, with the connector's positions",
-                      "restart the worker to begin anew");
-  PESSOA_AWAIT_CHECK(at.writer.fence());
-  PESSOA_AWAIT_TRY(const auto end, find_end(at));
-  PESSOA_AWAIT_TRY(const auto committed, read_positions(at, end));
-  const source_task which{number_, context_.of().tasks, context_.options.ends_when_caught_up};
-  const std::function<result<bool>()> open_source = [from = at.from, of = context_.options.of, which,
-                                                     committed]() -> result<bool> {
-    *from = of->make_source();
-    PESSOA_CHECK((*from)->open(which, committed));
-    return (*from)->takes_snapshots();
-  };
-  PESSOA_AWAIT_TRY(const bool takes_requests, context_.call<bool>(open_source));
-  if (takes_requests) at.tables.emplace(committed);
-  if (takes_requests && number_ == 0)
-    at.own_positions.emplace(context_.cluster, client::topic_partition{name, number_}, state_topic.id,
-                             client::reader_position{.offset = at.end->load()});
-  co_return result<void>{};
-}
-
-// A deposed leader could tell an old high watermark. The offset of a write cannot be old.
-routine<int64_t> source_runner::find_end(session& at) {
-  PESSOA_AWAIT_CHECK(begin(at));
-  PESSOA_AWAIT_CHECK(commit(at));
-  co_return at.end->load();
-}
-
-routine<positions> source_runner::read_positions(session& at, int64_t end) {
-  stored_state stored;
-  const client::record_visitor apply = [&stored](const auto& record) { return stored.apply(record); };
-  PESSOA_AWAIT_CHECK(read_up_to(context_.cluster, context_.state_topic, number_, end, apply));
-  at.had_positions = !stored.positions.empty();
-  at.had_no_ids = at.had_positions && stored.written_ids.empty();
-  if (!context_.of().is_view() && has_restored_ids(stored, context_.state_topic.info))
-    for (const auto& written : stored.written_ids)
-      PESSOA_AWAIT_CHECK(check_unchanged_topic(at, written.first, written.second));
-  at.written_ids = std::move(stored.written_ids);
-  PESSOA_AWAIT_CHECK(handle_losses(at, stored));
-  co_return std::move(stored.positions);
-}
-
-// One with another id is checked before it is written.
-routine<void> source_runner::check_unchanged_topic(session& at, std::string name, std::string written_id) {
-  PESSOA_AWAIT(const auto found, find_topic(context_.cluster, name));
-  if (!found && found.error().code != ec::unknown_topic) co_return found.error();
-  if (!found || found->info.id != written_id) co_return result<void>{};
-  const source_history history{context_.state_topic.info, written_id, at.had_positions};
-  PESSOA_CO_TRY(const auto warning, check_written_topic(context_.of().name, history, found->info));
-  if (warning) context_.options.log("warning: " + *warning);
-  at.has_new_ids = true;
-  co_return result<void>{};
-}
-
-// The positions are behind the lost records. A snapshot sends what the topic lacks; other sources cannot tell that.
-routine<void> source_runner::handle_losses(session& at, stored_state& stored) {
-  PESSOA_AWAIT_CHECK(at.output.load(stored));
-  PESSOA_AWAIT_TRY(const auto losses, at.output.find_losses());
-  if (losses.empty()) co_return result<void>{};
-  for (const auto& each : losses) {
-    PESSOA_AWAIT_TRY(const auto topic, find_topic(context_.cluster, each.at.topic));
-    if (topic.info.owner == context_.of().as_owner())
-      PESSOA_AWAIT_CHECK(add_to_cuts(at, each.at.topic, true));
-    if (context_.of().is_view()) at.output.forget(each.at.topic);
+// True: there is a request. The source learns of a settled doubt as of any position that is stored.
+result<bool> source_runner::read_own_positions(session& at) {
+  for (bool has_request = false;;) {
+    PESSOA_TRY(const auto slice, at.own_positions->read());
+    if (slice.records.empty()) return has_request;
+    for (const auto& record : slice.records) {
+      const std::string key{position_key_of(record)};
+      has_request = has_request || (record.value && key.starts_with(request_prefix));
+      if (!key.starts_with(doubt_prefix)) continue;
+      if (record.value)
+        at.doubts[key] = *record.value;
+      else if (at.doubts.erase(key) > 0)
+        confirm(at, {{key, std::nullopt}});
+    }
   }
-  if (context_.of().is_view()) {
-    PESSOA_AWAIT_CHECK(find_end(at));
-    co_return result<void>{};
+}
+
+void source_runner::note_doubts(session& at, const position_changes& changes) {
+  for (const auto& [key, value] : changes) {
+    if (!key.starts_with(doubt_prefix)) continue;
+    if (!value) at.doubts.erase(key);
+    if (!value || !at.doubts.insert_or_assign(key, *value).second) continue;
+    context_.options.log("in doubt: " + decode_doubt(context_.of().name, *value).message);
+    follow_own_positions(at, at.end->load());
   }
-  using request = std::optional<std::string>;
-  const std::function<result<request>()> make_request = [of = context_.options.of]() -> result<request> {
-    const auto unopened = of->make_source();
-    if (!unopened->takes_snapshots()) return request{};
-    PESSOA_TRY(auto made, unopened->snapshot_request({}));
-    return request{std::move(made)};
-  };
-  PESSOA_AWAIT_TRY(const auto snapshot, context_.call<request>(make_request));
-  const auto& name = context_.of().name;
-  if (!snapshot)
-    co_return blocked(
-        losses.front().describe(),
-        joined("to go on without them: ", command_for("connect acknowledge FILE", name),
-               "; or, to send all records again, stop the workers and run: ", reset_command(name)));
-  for (const auto& each : losses) {
-    context_.options.log("warning: " + each.describe() + "; a snapshot sends what it lacks");
-    const auto key = joined(loss_prefix, each.at.topic);
-    at.positions[key] = stored.positions[key] = *snapshot;
-    at.output.forget(each.at.topic);
-  }
-  PESSOA_AWAIT_CHECK(find_end(at));
-  co_return result<void>{};
 }
 
 // The next opening deals with a loss.
@@ -417,6 +278,7 @@ routine<void> source_runner::take(session& at, read_batch& read) {
     PESSOA_AWAIT([[maybe_unused]] const auto aborted, at.writer.abort());
     co_return appended;
   }
+  note_doubts(at, batch.positions);
   for (auto& [key, value] : batch.positions)
     at.positions.insert_or_assign(key, std::move(value));
   for (const auto& each : read.offsets)
@@ -532,8 +394,9 @@ routine<void> source_runner::ensure_topic_for(session& at, const source_batch& b
   PESSOA_AWAIT_TRY(const bool is_owner,
                    at.claims.settle(found.topic, at.tables || context_.of().is_view(), was_written));
   if (at.tables && !found.created && at.written_ids[name] != info.id) {
-    std::set<std::string> writers;
-    PESSOA_AWAIT(const auto read, find_writers(context_, found.topic, writers));
+    captured_rows earlier;
+    const auto& writers = earlier.writers;
+    PESSOA_AWAIT(const auto read, survey_rows(context_, found.topic, earlier));
     // Earlier releases needed no right to read, and their connectors go on without it.
     if (!read && read.error().code != ec::topic_denied) co_return read;
     if (!read && !is_owner)
@@ -542,15 +405,16 @@ routine<void> source_runner::ensure_topic_for(session& at, const source_batch& b
     if (!is_owner) PESSOA_AWAIT_CHECK(check_sole_source(context_, name, info.id, writers));
     if (!at.had_positions && !writers.empty()) {
       at.positions[joined(refill_prefix, name)] = earlier_rows_request;
-      context_.options.log(joined(
-          "warning: topic ", name,
-          " has rows from before the reset, so the snapshot's rows get the header again or maybe-again; "
-          "the topic keeps the rows that were deleted meanwhile until you run: ",
-          command_for("connect snapshot FILE", context_.of().name)));
+      at.tables->expect_key_form(name, earlier.key_form, at.positions);
+      context_.options.log(
+          joined("topic ", name,
+                 " has rows from before the reset, so the snapshot's rows get the header again "
+                 "or maybe-again, and those that the table lacks are deleted"));
     }
   }
   const bool is_refilled = at.tables && info.restore_source == 0 && !at.written_ids[name].empty()
                            && at.written_ids[name] != info.id;
+  if (is_refilled) at.tables->expect_key_form(name, "", at.positions);
   if (at.tables)
     PESSOA_CO_CHECK(at.tables->note_key_schema(name, at.key_ids[name],
                                                !is_refilled && !at.written_ids[name].empty(), at.positions));
@@ -563,10 +427,17 @@ routine<void> source_runner::ensure_topic_for(session& at, const source_batch& b
   if (context_.of().is_view()) at.written_ids[name] = info.id;
   if (at.written_ids[name] != info.id) {
     const source_history history{context_.state_topic.info, at.written_ids[name], at.had_positions};
-    PESSOA_CO_TRY(const auto warning, check_written_topic(context_.of().name, history, info));
-    if (warning && !is_refilled) context_.options.log("warning: " + *warning);
+    PESSOA_CO_TRY(const auto doubt, check_written_topic(context_.of().name, history, info));
+    if (!at.tables && info.restore_source == 0 && !history.written_id.empty())
+      context_.options.log("topic " + name
+                           + " is new, and gets only the records behind the stored positions");
     at.written_ids[name] = info.id;
     at.has_new_ids = true;
+    // A snapshot compares its rows with those that the topic has.
+    if (doubt && !at.tables) {
+      if (at.commit_due) PESSOA_AWAIT_CHECK(at.writer.abort());
+      PESSOA_AWAIT_CHECK(stop_in_doubt(at, *doubt));
+    }
   }
   if (partitions < static_cast<size_t>(needed) && !context_.of().is_view())
     co_return blocked(
@@ -594,6 +465,7 @@ routine<void> source_runner::append_all(session& at, source_batch& batch) {
                    command_for("topic copy", record.topic), " NEW --partitions N"));
       record.record.partition.reset();
     }
+    if (at.tables) PESSOA_CO_CHECK(at.tables->check_key_form(context_.of().name, record, at.positions));
     if (at.tables) at.tables->choose_partition(record);
     PESSOA_CO_TRY(const bool taken, append(at, batch, record));
     if (taken) ++next;
@@ -654,7 +526,13 @@ routine<void> source_runner::commit(session& at) {
     if (taken) ++next;
     if (!taken) PESSOA_AWAIT_CHECK(context_.cluster.yield(client::buffer_pause));
   }
+  if (at.renews_proof && !records.empty()) {
+    PESSOA_AWAIT_CHECK(at.writer.flush());
+    at.state_proof.clear();
+    client::note_state_writes(at.state_proof, {{context_.state_topic.info.id, *at.state_write}});
+  }
   auto offsets = ownership(*at.end);
+  offsets.positions.front().metadata = at.state_proof;
   at.cuts.add_offsets(at.is_whole(), offsets.positions);
   for (auto& [partition, offset] : std::exchange(at.input_offsets, {}))
     offsets.positions.push_back(std::move(offset));

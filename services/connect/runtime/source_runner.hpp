@@ -1,6 +1,6 @@
 // A source's task: each transaction has records, the positions behind them, and a group offset that proves ownership.
 //
-//   fence -> find the end of the positions -> read them -> open the source -> read, commit, read, commit, ...
+//   fence -> find and prove the end of the positions -> read them -> open the source -> read, commit, read, commit, ...
 #pragma once
 
 #include "services/connect/runtime/describing_source.hpp"
@@ -27,7 +27,16 @@ private:
   routine<bool> serve_session();
   [[nodiscard]] instant commit_time(const session& at) const;
   void note_obstacle(session& at, std::optional<error> found);
+  [[nodiscard]] source_task own_task() const {
+    return {number_, context_.of().tasks, context_.options.ends_when_caught_up};
+  }
+  routine<void> measure() override;
   routine<void> open(session& at);
+  routine<int64_t> check_state(session& at);
+  routine<void> stop_in_doubt(session& at, error why);
+  void follow_own_positions(session& at, int64_t from);
+  result<bool> read_own_positions(session& at);
+  void note_doubts(session& at, const position_changes& changes);
   routine<positions> read_positions(session& at, int64_t end);
   routine<void> check_unchanged_topic(session& at, std::string name, std::string written_id);
   routine<void> handle_losses(session& at, stored_state& stored);

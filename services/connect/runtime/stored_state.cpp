@@ -161,10 +161,9 @@ client::record position_record(int32_t task, const std::string& key,
 
 bool is_settings_record(const client::received& record) { return record.key == settings_key; }
 
-bool is_request_record(const client::received& record) {
+std::string_view position_key_of(const client::received& record) {
   const auto key = record.key.value_or("");
-  return record.value && key.starts_with(position_prefix)
-         && key.substr(position_prefix.size()).starts_with(request_prefix);
+  return key.starts_with(position_prefix) ? key.substr(position_prefix.size()) : std::string_view{};
 }
 
 client::record opening_record(int32_t task) { return {.key = std::string{opening_key}, .partition = task}; }

@@ -28,7 +28,7 @@ inline constexpr std::string_view loss_prefix = "request/lost/";
 inline constexpr std::string_view deletion_mark_prefix = "began/";
 
 // Two more such keys, followed by a topic's name: the id of the compacted topic whose keys the destination has, and the warning
-// of a sink that went on although that topic was replaced.
+// that release 0.6 has stored for a sink that went on although that topic was replaced.
 inline constexpr std::string_view input_prefix = "input/", replacement_warning_prefix = "replaced/";
 
 // A connector keeps the number with which it began. With 0, it may have written topics whose ids it has not stored.
@@ -80,7 +80,8 @@ client::record output_record(int32_t task, const definition& of, const std::stri
                              const last_writes& writes);
 client::record output_tombstone(int32_t task, const std::string& topic);
 bool is_settings_record(const client::received& record);
-bool is_request_record(const client::received& record);
+// Empty if the record is no position.
+std::string_view position_key_of(const client::received& record);
 // A task writes it to learn the end of its partition.
 client::record opening_record(int32_t task);
 

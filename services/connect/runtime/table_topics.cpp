@@ -2,9 +2,11 @@
 
 #include "client/scan.hpp"
 #include "schema/base/joined.hpp"
+#include "schema/base/json_io.hpp"
 #include "schema/base/murmur2.hpp"
 #include "schema/base/shell_word.hpp"
 #include "schema/topic_config.hpp"
+#include "services/connect/runtime/definition.hpp"
 
 #include <charconv>
 
@@ -12,7 +14,8 @@ namespace pessoa::connect {
 
 namespace {
 
-constexpr std::string_view partitions_prefix = "partitions/", key_schema_prefix = "key-schema/";
+constexpr std::string_view partitions_prefix = "partitions/", key_schema_prefix = "key-schema/",
+                           key_form_prefix = "key-form/";
 
 std::map<std::string, int32_t> numbers_under(const positions& committed, std::string_view prefix) {
   std::map<std::string, int32_t> out;
@@ -41,7 +44,56 @@ error needs_one_partition(const std::string& topic, const std::string& why, bool
 
 table_topics::table_topics(const positions& committed)
     : partitions_(numbers_under(committed, partitions_prefix)),
-      key_ids_(numbers_under(committed, key_schema_prefix)) {}
+      key_ids_(numbers_under(committed, key_schema_prefix)) {
+  for (const auto& each : committed)
+    if (each.first.starts_with(key_form_prefix)) key_forms_.insert(each);
+}
+
+std::string form_of_key(std::string_view key) {
+  if (key.size() > 4 && key.front() == '\0') {
+    uint32_t id = 0;
+    for (const char byte : key.substr(1, 4))
+      id = id << 8U | static_cast<uint8_t>(byte);
+    return joined("the schema id ", id);
+  }
+  const auto parsed = json_io::try_parse<nlohmann::ordered_json>(key);
+  if (!parsed.is_object()) return "no members";
+  std::string out;
+  for (const auto& [name, value] : parsed.items())
+    out +=
+        joined(out.empty() ? "the members " : ", ", pessoa::quoted(name), value.is_string() ? " (text)" : "");
+  return out.empty() ? "no members" : out;
+}
+
+std::string key_form_position(const std::string& topic) { return joined(key_form_prefix, topic); }
+
+void table_topics::expect_key_form(const std::string& topic, const std::string& form,
+                                   position_changes& changes) {
+  const auto key = key_form_position(topic);
+  if (!form.empty())
+    changes[key] = key_forms_[key] = form;
+  else if (key_forms_.erase(key) > 0)
+    changes[key] = std::nullopt;
+}
+
+result<void> table_topics::check_key_form(const std::string& connector, const source_record& written,
+                                          position_changes& changes) {
+  if (key_forms_.empty() || !written.record.key || !written.refusal.empty()) return {};
+  const auto expected = key_forms_.find(key_form_position(written.topic));
+  if (expected == key_forms_.end()) return {};
+  if (const auto form = form_of_key(*written.record.key); form != expected->second)
+    return blocked(joined("the keys of topic ", written.topic, " have ", expected->second,
+                          ", and the source's now have ", form, ", so a row would have two keys"),
+                   remedy_for_other_keys(connector, written.topic));
+  expect_key_form(written.topic, "", changes);
+  return {};
+}
+
+std::string remedy_for_other_keys(const std::string& connector, const std::string& topic) {
+  return joined("go back to the former key; or stop the workers, delete the source's topics, as in ",
+                cited(command_for("topic delete", topic, "--yes")),
+                ", empty and reset their sinks, and run: ", reset_command(connector));
+}
 
 std::optional<std::string> table_topics::note_topic(const client::topic_info& topic, bool was_created_again,
                                                     position_changes& changes) {

@@ -43,11 +43,15 @@ routine<void> task::live() {
     PESSOA_AWAIT(const auto ended, serve());
     is_open_ = false;
     if (ended) co_return ended;
+    if (needs_a_person(ended.error()) && !closing_) PESSOA_AWAIT_CHECK(measure());
     const auto pause = attempts_.failed(ended.error());
     if (closing_) co_return result<void>{};
     PESSOA_AWAIT_CHECK(context_.cluster.sleep(pause));
-    while (stopped_at_bad_record_)
-      PESSOA_AWAIT_CHECK(context_.cluster.yield());
+    for (uint32_t round = 1; stopped_at_bad_record_; ++round) {
+      PESSOA_AWAIT_CHECK(
+          context_.cluster.sleep(context_.options.backoff.pause(round, context_.cluster.core()->random())));
+      PESSOA_AWAIT_CHECK(measure());
+    }
   }
 }
 

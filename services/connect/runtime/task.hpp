@@ -47,6 +47,8 @@ public:
 protected:
   // One opening. Ends without an error only when the task is closing.
   virtual routine<void> serve() = 0;
+  // Renews the gauges of a task that is not open.
+  virtual routine<void> measure() { co_return result<void>{}; }
 
   context& context_;
   attempts attempts_;

@@ -338,6 +338,7 @@ routine<void> worker::watch() {
     transactions.poll();
     for (const auto& [at, each] : tasks_)
       if (const auto why = each->progress().blockage()) {
+        published_.clear(); // the worker would not wait for a write that is under way
         PESSOA_AWAIT([[maybe_unused]] const auto told, publish());
         co_return *why;
       }

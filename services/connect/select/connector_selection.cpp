@@ -86,6 +86,7 @@ public:
     if (!found)
       return unavailable(
           joined("the description of topic ", name, " cannot be read: ", found.error().message));
+    if (*found) (*found)->description.has_envelope = false; // the conversion has unwrapped the records
     PESSOA_CHECK(
         take_description(name, *found ? std::optional{std::move((*found)->description)} : std::nullopt));
     topic.columns_digest = info.columns_digest;

@@ -79,6 +79,7 @@ select_effects read_select_effects(settings& given) {
     out.changes_values = out.changes_values || each.form != select_statement::value_form::unchanged;
     out.changes_keys = out.changes_keys || each.key != nullptr;
     out.drops_keys = out.drops_keys && each.drops_keys;
+    if (each.key && !each.drops_keys) out.key_texts[each.topic] = each.key_text;
     if (each.read_as != reading::by_topic || each.drops_keys)
       out.read_as_table[each.topic] = each.read_as == reading::latest && !each.drops_keys;
   }

@@ -18,6 +18,8 @@ struct select_effects {
   bool changes_values = false, changes_keys = false;
   bool drops_keys = false;                        // of all topics
   std::map<std::string, bool> read_as_table = {}; // by topic, if its statement has latest() or changes()
+  // The expressions that compute keys, by topic; that of a statement without FROM under the empty name.
+  std::map<std::string, std::string> key_texts = {};
 
   // Whether a destination has the latest row of each key, and not all records.
   [[nodiscard]] bool is_table(const client::topic_info& topic) const;

@@ -2,14 +2,11 @@
 #pragma once
 
 #include "services/registry/avro/types.hpp"
+#include "services/types/binary_decimal.hpp"
 
 namespace pessoa::registry::avro {
 
-// Converting takes quadratic time.
-inline constexpr int32_t decimal_digits_max = 10'000;
-
-// `unscaled` is a big-endian two's complement. A scale below 0 or above decimal_digits_max becomes an exponent.
-result<std::string> format_decimal(std::string_view unscaled, int32_t scale);
+using types::decimal_digits_max, types::format_decimal;
 
 struct decimal {
   std::string unscaled; // as short as it can be

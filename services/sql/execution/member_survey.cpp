@@ -68,7 +68,7 @@ void member_survey::count(const contents& cells) {
 void member_survey::add(const client::received& record) {
   if (!source_.is_table) return count(classify(record));
   if (!record.key) return;
-  const auto [at, is_new] = rows_.try_emplace(std::hash<std::string_view>{}(*record.key));
+  const auto [at, is_new] = rows_.try_emplace(std::hash<std::string_view>{}(reader_.row_key(record)));
   auto& held = at->second;
   if (!is_new && held.partition != record.partition
       && std::pair{record.timestamp_ms, record.partition} < std::pair{held.timestamp_ms, held.partition})

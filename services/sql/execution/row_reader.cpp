@@ -26,8 +26,14 @@ value text_or_null(const std::optional<std::string_view>& bytes) {
 }
 
 struct record_parts {
-  std::optional<std::string_view> key, value;
+  std::optional<std::string_view> key, value, stored_key;
 };
+
+template <class Part>
+Part unwrapped(result<Part> part) {
+  if (!part) throw data_error{part.error().message};
+  return *part;
+}
 
 // No JSON begins with a zero byte, and a schema id has four more.
 void extract(json_paths& paths, std::string_view text, const char* subject, values& out,
@@ -43,7 +49,7 @@ value metadata_of(const client::received& record, const record_parts& parts, con
   case field::origin::key:
     return text_or_null(parts.key);
   case field::origin::stored_key:
-    return text_or_null(record.key);
+    return text_or_null(parts.stored_key);
   case field::origin::value:
     return text_or_null(parts.value);
   case field::origin::time:
@@ -124,6 +130,10 @@ row_reader::row_reader(const plan& of, size_t source, part_decoder decode, conte
       checks_(source_, std::move(find_content), is_sample || looks_ahead_),
       order_(of, source, is_sample || looks_ahead_), similar_(source_.fields.size()),
       versions_(make_version_watch(of, source_)) {
+  if (source_.description && source_.description->has_envelope) {
+    envelope_.emplace();
+    uses_value_ = true;
+  }
   for (const auto& name : source_.hidden_members)
     in_value_.add({path_step{name}}, std::nullopt);
   for (size_t slot = 0; slot < source_.fields.size(); ++slot) {
@@ -146,13 +156,26 @@ row_reader::row_reader(const plan& of, size_t source, part_decoder decode, conte
   }
 }
 
-void row_reader::read_columns(const client::received& record, source_row& out, bool wants_all_parts) {
+// A key's schema changes with the type of its column.
+std::string_view row_reader::row_key(const client::received& record) {
+  const auto stored = record.key.value_or("");
+  const auto plain = envelope_ ? envelope_->key_of(stored) : stored;
+  return plain ? *plain : stored;
+}
+
+bool row_reader::read_columns(const client::received& record, source_row& out, bool wants_all_parts) {
   out.origin = {record.partition, record.offset};
   out.columns.clear();
   out.columns.resize(source_.fields.size());
-  record_parts parts{record.key, record.value};
+  record_parts parts{record.key, record.value, record.key};
   if (decode_ && uses_key_ && parts.key) parts.key = decode_(true, *parts.key);
   if (decode_ && uses_value_) parts.value = decode_(false, *parts.value);
+  if (envelope_) {
+    parts.value = unwrapped(envelope_->row_of(*parts.value));
+    if (!parts.value) return false;
+    if (parts.key && parts.key == parts.stored_key)
+      parts.key = parts.stored_key = unwrapped(envelope_->key_of(*parts.key));
+  }
   defaults_.preset(out.columns);
   if (given_)
     in_value_.place(*std::exchange(given_, std::nullopt), out.columns, found_);
@@ -170,10 +193,14 @@ void row_reader::read_columns(const client::received& record, source_row& out, b
     if (is_null(out.columns[slot])) was_absent_[slot] = true;
   if (++records_ == 1 && !in_value_.empty()) first_value_ = *parts.value;
   if (records_ == sampled_records) found_in_sample_ = found_;
+  return true;
 }
 
 bool row_reader::read(const client::received& record, source_row& out) {
-  read_columns(record, out, !looks_ahead_);
+  if (!read_columns(record, out, !looks_ahead_)) {
+    if (record.key) note_deleted_row(*record.key);
+    return false;
+  }
   empty_cells_.replace(out.columns);
   if (!source_.hidden_members.empty()) check_hidden_members();
   if (record.key) order_.remove(*record.key);

@@ -11,6 +11,7 @@
 #include "services/sql/execution/part_values.hpp"
 #include "services/sql/execution/version_watch.hpp"
 #include "services/sql/planner/plan.hpp"
+#include "services/types/envelope.hpp"
 
 namespace pessoa::sql {
 
@@ -45,15 +46,17 @@ public:
   row_reader(const plan& of, size_t source, part_decoder decode = {}, content_finder find_content = {},
              bool is_sample = false);
 
-  // False if the row fails the source's filter. Throws data_error. Requires: the record has a value.
+  // False if the row fails the source's filter, or its envelope deletes it. Throws data_error. Requires: the record has a value.
   bool read(const client::received& record, source_row& out);
   // Only the columns, as the record and the defaults have them. Throws and requires the same.
   void read_unchanged(const client::received& record, source_row& out) { read_columns(record, out, true); }
+  // The record's key, as it identifies a row. Valid until the next call or read. Requires: it has one.
+  std::string_view row_key(const client::received& record);
   // After that: see part_values.
   void for_each_further_row(const std::function<void(values&)>& visit) { parts_.for_each_further_row(visit); }
   // The members that others may find in the records' values beforehand. Null if they cannot.
   [[nodiscard]] const json_paths::node* paths_for_others() const {
-    return decode_ || defaults_.completes_text() ? nullptr : in_value_.settled();
+    return decode_ || envelope_ || defaults_.completes_text() ? nullptr : in_value_.settled();
   }
   // Their findings, or none, for the next record that is read.
   void take_members(std::optional<std::span<found_member>> members) { given_ = members; }
@@ -82,7 +85,8 @@ public:
   void check_forms() const { checks_.finish(); }
 
 private:
-  void read_columns(const client::received& record, source_row& out, bool wants_all_parts);
+  // False, with all columns NULL, if an envelope deletes the row.
+  bool read_columns(const client::received& record, source_row& out, bool wants_all_parts);
   void note_similar_names(field::origin part, std::string_view text);
   void note_json_text(size_t slot, const value& cell);
   [[nodiscard]] bool is_absence_expected(size_t slot) const;
@@ -98,6 +102,7 @@ private:
   size_t index_;
   remedy_wording wording_;
   part_decoder decode_;
+  std::optional<types::envelope_reader> envelope_;
   bool uses_key_ = false, uses_value_ = false;
   json_paths in_value_, in_key_;
   std::optional<std::span<found_member>> given_;

@@ -124,7 +124,9 @@ source_plan plan_source(const source_syntax& topic, const plan_options& options)
   const auto described = options.descriptions.find(topic.topic);
   const auto description = described != options.descriptions.end() ? described->second : nullptr;
   return {.topic = topic.topic,
-          .is_table = topic.read_as == reading::by_topic ? is_compacted : topic.read_as == reading::latest,
+          .is_table = topic.read_as == reading::by_topic
+                          ? is_compacted || (description && description->has_envelope)
+                          : topic.read_as == reading::latest,
           .is_compacted = is_compacted,
           .reads_changes = topic.read_as == reading::changes,
           .description = description,

@@ -45,6 +45,8 @@ routine<void> task_runner::open(session& at) {
   PESSOA_AWAIT_CHECK(at.writer.fence());
   PESSOA_AWAIT_TRY(const auto offsets, read_offsets(worker_.cluster, group, stage_, partition_));
   PESSOA_AWAIT_CHECK(find_changelog_ends(at));
+  // The operators of tables store their positions with their state, so both go back together.
+  if (!stage_.has_rows) PESSOA_AWAIT_CHECK(check_changelogs(at, offsets));
   for (const auto& store : std::span{stage_.stores}.subspan(tables_.size())) {
     const auto* join = std::get_if<detail::stream_join_node>(&worker_.of->graph.nodes[store.node].kind);
     tables_.emplace_back(worker_.directory, store.name, worker_.layout.topics.at(store.changelog), partition_,
@@ -90,6 +92,31 @@ routine<void> task_runner::find_changelog_ends(session& at) {
   const client::transaction_offsets no_offsets;
   const auto describe = [this](origin) { return "opening task " + name_; };
   PESSOA_AWAIT_CHECK(at.writer.commit(batch, no_offsets, describe));
+  co_return result<void>{};
+}
+
+routine<void> task_runner::check_changelogs(session& at, const std::vector<client::group_position>& offsets) {
+  const auto& application = worker_.of->application();
+  std::vector<std::string> ids;
+  for (const auto& store : stage_.stores) {
+    const client::topic_partition changelog{store.changelog, partition_};
+    ids.push_back(worker_.layout.topics.at(store.changelog).info.id);
+    for (const auto& input : offsets) {
+      PESSOA_AWAIT_TRY(const bool is_behind,
+                       client::lacks_noted_write(worker_.cluster, changelog, ids.back(), input.metadata));
+      if (is_behind)
+        co_return fatal(
+            with_remedy(ec::offset_out_of_range,
+                        joined("the changelog ", to_string(changelog),
+                               " has lost changes, so the state lacks records of ", to_string(input.at),
+                               " before offset ", input.offset),
+                        joined("start over with: ", command_for("streams reset", application, "--yes"),
+                               "; to go on without those changes: ",
+                               command_for("group seek", application, "--topic", input.at.topic,
+                                           "--partition", partition_, "--to", input.offset))));
+    }
+  }
+  at.writer.prove_changelogs(ids);
   co_return result<void>{};
 }
 

@@ -71,6 +71,7 @@ private:
   [[nodiscard]] client::key_survey* survey_of_table(size_t input) const;
   routine<void> recall_keys(size_t input, int64_t position, std::optional<client::key_mark> committed);
   routine<void> find_changelog_ends(session& at);
+  routine<void> check_changelogs(session& at, const std::vector<client::group_position>& offsets);
   routine<void> restore(size_t store, client::write_receipt opening);
   routine<void> check_history(size_t store);
   result<void> start(session& at, const std::vector<client::group_position>& offsets);

@@ -39,6 +39,11 @@ result<size_t> task_writer::append(const commit_batch& batch, size_t from,
   return from;
 }
 
+void task_writer::prove_changelogs(const std::vector<std::string>& ids) {
+  for (size_t store = 0; store < ids.size(); ++store)
+    last_writes_.push_back({ids[store], receipt(store)});
+}
+
 routine<std::vector<int64_t>> task_writer::commit(const commit_batch& batch,
                                                   client::transaction_offsets offsets,
                                                   std::function<std::string(origin)> describe) {
@@ -54,6 +59,12 @@ routine<std::vector<int64_t>> task_writer::commit(const commit_batch& batch,
     next = *appended;
     if (next < batch.records.size()) PESSOA_AWAIT_CHECK(cluster_.yield(client::buffer_pause));
   }
+  if (!last_writes_.empty() && batch.changelog_begins.back() > batch.changelog_begins.front())
+    PESSOA_AWAIT_CHECK(writer_.flush());
+  for (size_t store = 0; store < last_writes_.size(); ++store)
+    if (receipt(store).offset >= 0) last_writes_[store].receipt = receipt(store);
+  for (auto& position : offsets.positions)
+    client::note_state_writes(position.metadata, last_writes_);
   PESSOA_AWAIT_CHECK(writer_.commit(offsets));
   std::vector<int64_t> ends;
   ends.reserve(receipts_->size());

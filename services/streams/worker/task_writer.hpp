@@ -2,7 +2,7 @@
 #pragma once
 
 #include "client/worker/record_writer.hpp"
-#include "client/worker/write_receipt.hpp"
+#include "client/worker/state_proof.hpp"
 #include "services/streams/core/task.hpp"
 #include "services/streams/worker/client_parts.hpp"
 
@@ -18,6 +18,9 @@ public:
 
   // Fences the task's former owner, and ends its open transaction.
   pending<bool> fence() { return writer_.fence(); }
+
+  // From now on, the offsets of each commit note the last write to each changelog. `ids`: of those, by store.
+  void prove_changelogs(const std::vector<std::string>& ids);
 
   // Returns the offset behind the last record of each changelog; -1 for one without records. `describe` names an input
   // record. The batch outlives the routine.
@@ -36,7 +39,8 @@ private:
   cluster_access& cluster_;
   client::transaction_writer writer_;
   std::shared_ptr<std::vector<client::write_receipt>>
-      receipts_; // the client's loop fills them before it commits
+      receipts_;                                 // the client's loop fills them before it commits
+  std::vector<client::state_write> last_writes_; // by store
   bool error_names_record_ = false;
 };
 

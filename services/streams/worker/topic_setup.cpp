@@ -6,6 +6,7 @@
 #include "client/rpc/transaction_calls.hpp"
 #include "client/scan.hpp"
 #include "client/worker/record_writer.hpp"
+#include "client/worker/state_proof.hpp"
 #include "schema/base/shell_word.hpp"
 #include "services/streams/core/statement_tag.hpp"
 #include "services/streams/worker/output_sharing.hpp"
@@ -57,7 +58,7 @@ public:
     wanted_.allows_provenance = !plan_.marked.empty();
     home_is_restored_ = home.info.restore_source != 0;
     PESSOA_CO_CHECK(check_inputs());
-    if (recorded_.stages.empty() && !plan_.names.empty()) PESSOA_AWAIT_CHECK(warn_of_restored_offsets());
+    if (recorded_.stages.empty() && !plan_.names.empty()) PESSOA_AWAIT_CHECK(check_restored_offsets());
     for (const auto& part : plan_.names) {
       if (part.repartitions)
         PESSOA_AWAIT_CHECK(ensure_internal(part, plan_.graph.repartition_topic(part.name), false));
@@ -171,8 +172,8 @@ private:
     return {};
   }
 
-  // They may also be meant, as after `pessoa group seek`.
-  routine<void> warn_of_restored_offsets() {
+  // Offsets that no worker with state has committed may be meant, as after `pessoa group seek`.
+  routine<void> check_restored_offsets() {
     std::vector<client::topic_partition> restored;
     for (const auto& [name, topic] : layout_.topics)
       for (int32_t i = 0;
@@ -184,12 +185,20 @@ private:
           return client::stable_offsets(core, group, restored);
         });
     PESSOA_AWAIT_TRY(const auto offsets, std::move(reading));
+    const auto has_state = [](const auto& each) { return client::has_state_writes(each.metadata); };
+    if (const auto found = std::ranges::find_if(offsets, has_state); found != offsets.end()) {
+      // It would be in the way of the restore.
+      PESSOA_AWAIT_CHECK(remove_topic(topology_topic(plan_.application())));
+      co_return with_remedy(
+          ec::invalid_config,
+          joined("the application's offsets in topic ", found->at.topic, " were restored without its state"),
+          joined("restore the topics ", plan_.application(), ".* from the same backup, or ", start_over()));
+    }
     const auto found = std::ranges::find_if(offsets, [](const auto& each) { return each.offset > 0; });
     if (found != offsets.end())
-      options_.log(joined(
-          "warning: the application has offsets in the restored topic ", found->at.topic,
-          " and no state, so its results leave out the records before them; to include them, stop it and ",
-          start_over()));
+      options_.log(
+          joined("the application has no state, and begins at its group's offsets in the restored topic ",
+                 found->at.topic, "; to include the records before them, stop it and ", start_over()));
     co_return result<void>{};
   }
 

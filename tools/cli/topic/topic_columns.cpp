@@ -1,9 +1,11 @@
-// pessoa topic columns NAME [--set FILE | --remove]
+// pessoa topic columns NAME [--set FILE | --envelope debezium | --remove]
 #include "tools/cli/topic/topic.hpp"
 
+#include "client/scan.hpp"
 #include "schema/records/stored_columns.hpp"
 #include "services/schemas/column_report.hpp"
 #include "services/schemas/schema_options.hpp"
+#include "services/types/envelope.hpp"
 #include "tools/cli/command/input_file.hpp"
 #include "tools/cli/topic/description_file.hpp"
 #include "tools/cli/view_check.hpp"
@@ -14,12 +16,14 @@ namespace {
 
 // A file may be indented, and the limit is that of the compact form.
 constexpr size_t description_file_bytes_max = 16 * columns_bytes_max;
+// No principal has this name, so a writer cannot replace the description by calling itself "command".
+constexpr const char* operator_owner = "an operator";
 
 struct columns_options {
   program::connection_options connection;
   schemas::registry_options registry;
   std::string name;
-  std::optional<std::string> file, publisher;
+  std::optional<std::string> file, publisher, envelope;
   bool removes = false, as_json = false;
 };
 
@@ -46,12 +50,50 @@ int show_columns(program::console& term, const columns_options& o, const client:
   return program::exit_ok;
 }
 
+// By its newest event. Tombstones and the markers of transactions may follow that.
+client::result<types::record_description> describe_events(const client::cluster& cluster,
+                                                          const std::string& topic) {
+  constexpr int64_t last_offsets = 100;
+  PESSOA_TRY(const auto logs, client::admin{cluster}.describe_topic(topic));
+  client::partition_ranges ranges;
+  for (const auto& log : logs.partitions) {
+    if (log.error) return *log.error;
+    ranges[{topic, log.partition.index}] = {std::max(log.log_start, log.high_watermark - last_offsets),
+                                            log.high_watermark};
+  }
+  PESSOA_TRY(auto scan, client::scan::open(cluster, {.deleted = client::on_deleted::skip}));
+  PESSOA_CHECK(scan.add(ranges));
+  std::optional<client::record> newest;
+  PESSOA_CHECK(scan.for_each([&newest](const client::received& record) -> client::result<void> {
+    if (record.value && (!newest || record.timestamp_ms >= newest->timestamp_ms)) newest = record.to_record();
+    return {};
+  }));
+  const auto event = newest.value_or(client::record{});
+  return types::describe_change_event(event.key.value_or(""), event.value.value_or(""));
+}
+
+int set_envelope(program::console& term, const columns_options& o, const client::cluster& cluster) {
+  program::announce(term, cluster);
+  const auto described = describe_events(cluster, o.name);
+  if (!described) return program::fail_at_runtime(term, described.error());
+  const client::published_columns columns{"command", types::encode_description(*described), operator_owner};
+  if (auto done = client::admin{cluster}.publish_columns(o.name, columns, true); !done)
+    return program::fail_at_runtime(term, done.error());
+  term.say("queries and sinks now read topic " + o.name
+           + " as a table; reset those that have read its events");
+  term.say(
+      described->columns.empty()
+          ? "it has no event with a schema, so its columns have no types; if such events come, repeat this "
+            "command"
+          : "its columns are those of its newest event; repeat this command when the table's columns change");
+  return program::exit_ok;
+}
+
 result<client::published_columns> read_wanted_columns(program::console& term, const columns_options& o) {
   if (o.removes) return client::published_columns{};
   PESSOA_TRY(const auto text, read_file_or_input(term, *o.file, description_file_bytes_max));
   PESSOA_TRY(auto json, parse_description_file(text));
-  // No principal has this name, so a writer cannot replace the description by calling itself "command".
-  const stored_columns wanted{o.publisher.value_or("command"), o.publisher ? "" : "an operator",
+  const stored_columns wanted{o.publisher.value_or("command"), o.publisher ? "" : operator_owner,
                               std::move(json)};
   PESSOA_CHECK(check_stored_columns(wanted));
   return client::published_columns{wanted.publisher, wanted.json, wanted.owner};
@@ -79,9 +121,13 @@ int run_columns(program::console& term, const columns_options& o) {
   const auto usage = [&term](const char* text) { return term.usage(text, "pessoa topic columns"); };
   if (o.file && o.removes) return usage("give either --set or --remove");
   if (o.publisher && !o.file) return usage("--publisher needs --set");
+  if (o.envelope && (o.file || o.removes))
+    return usage(R"(give --envelope alone, or put "envelope": "debezium" into the file of --set)");
+  if (o.envelope && o.envelope != types::debezium_envelope) return usage("the only --envelope is debezium");
   if (o.file || o.removes) return change_columns(term, o);
   const auto cluster = program::connect(o.connection, term);
   if (!cluster) return program::fail(term, cluster.error());
+  if (o.envelope) return set_envelope(term, o, *cluster);
   return show_checked_view(term, *cluster, [&] { return show_columns(term, o, *cluster); });
 }
 
@@ -96,6 +142,9 @@ void add_topic_columns(program::command topic, program::invocation& inv) {
   app.add_text(
       "--publisher", o->publisher,
       "The publisher for --set (command); a writer of that name, such as 'query totals', may replace it");
+  app.add_text(
+      "--envelope", o->envelope,
+      "debezium: publish that its records are change events, so that queries and sinks read it as a table");
   app.add_flag("--remove", o->removes, "Remove the published description");
   program::add_output(app, o->as_json);
   schemas::add_registry_options(app, o->registry);

@@ -1,8 +1,10 @@
 #include "services/connect/connectors/file/file_content.hpp"
 
+#include "schema/base/crc32c.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/result.hpp"
 
+#include <csignal>
 #include <cstring>
 #include <fcntl.h>
 #include <filesystem>
@@ -150,6 +152,22 @@ result<void> file_content::refresh() {
 bool file_content::is_unchanged() const {
   const auto now = status_at(descriptor_, "", AT_EMPTY_PATH);
   return now && now->is_same_version(status_);
+}
+
+result<std::string> file_content::raw_signature() const {
+  PESSOA_TRY(const auto head, read_raw(0, look_back_bytes));
+  PESSOA_TRY(const auto tail,
+             read_raw(std::max<int64_t>(0, status_.size - look_back_bytes), look_back_bytes));
+  return joined(status_.size, '-', crc32c(as_bytes(head)), '-', crc32c(as_bytes(tail)));
+}
+
+// The kernel refuses a read lease while there is a writer. One that opens the file meanwhile causes a signal, which would end
+// this process if it were the usual one.
+bool file_content::is_open_for_writing() const {
+  ::fcntl(descriptor_, F_SETSIG, SIGURG);
+  if (::fcntl(descriptor_, F_SETLEASE, F_RDLCK) != 0) return errno == EAGAIN;
+  ::fcntl(descriptor_, F_SETLEASE, F_UNLCK);
+  return false;
 }
 
 std::string file_content::current_path() const {

@@ -55,6 +55,10 @@ public:
   [[nodiscard]] bool is_unchanged() const;
   // Where the file is now, or was when it was deleted.
   [[nodiscard]] std::string current_path() const;
+  // A checksum of the size, and the first and last KiB, as they are stored. A compression ends with a checksum of its content.
+  [[nodiscard]] result<std::string> raw_signature() const;
+  // False also if the system does not tell, as for another user's file.
+  [[nodiscard]] bool is_open_for_writing() const;
   // Frees the memory of decompression.
   void release_buffers();
 

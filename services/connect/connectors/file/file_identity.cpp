@@ -16,6 +16,7 @@ using outcome = file_match::outcome;
 using content_is = comparison::outcome;
 
 constexpr int64_t distinctive_bytes = 1024; // less may well be a banner
+constexpr int64_t first_checkpoint_bytes = 4;
 constexpr int64_t quick_comparison_bytes = 256 << 10;
 constexpr int64_t time_tolerance_ns = 100'000'000;
 constexpr uint64_t year_min = 1970;
@@ -154,14 +155,19 @@ file_match match_replacement(const tailed_file& former, tailed_file& file) {
   const auto& stored = former.at;
   const bool is_fixed = stored.is_copy || file.content->is_compressed();
   if (stored.is_copy && stored.status.size != file.at.status.size) return {};
-  if (stored.status.is_same_file(file.at.status) && !is_fixed) return match_same_file(former, file);
+  const bool is_in_place = stored.status.is_same_file(file.at.status) && !is_fixed;
+  if (auto same = is_in_place ? match_same_file(former, file) : file_match{}; same.is == outcome::yes)
+    return same;
   auto [is, seen] = compare_with(stored, file);
   const bool is_distinctive = seen.whole.bytes >= distinctive_bytes;
   const bool has_same_path = file.at.path == stored.path || file.at.path == stored.origin;
-  if (is == content_is::shorter && has_same_path
-      && !file.is_unmodified(is_distinctive ? copy_pause : short_copy_pause))
-    return {outcome::not_yet};
-  if (is != content_is::contains) return {};
+  if (is == content_is::shorter && has_same_path && !file.is_no_copy) {
+    const bool has_stalled = file.is_unmodified(is_distinctive ? copy_pause : short_copy_pause);
+    // A truncated log is empty too, and a file below the first checkpoint is like any other.
+    if (seen.whole.bytes >= first_checkpoint_bytes || !(has_stalled || is_in_place))
+      return {.is = outcome::not_yet, .file = &file, .has_stalled = has_stalled};
+  }
+  if (is != content_is::contains || is_in_place) return {};
   if (has_same_time(former, file) || is_remounted(former, file) || (is_fixed && has_same_path)
       || (stored.first_bytes && has_same_path && !seen.empty() && !is_one_line(*file.content, seen)))
     return {outcome::yes, &file, std::move(seen)};
@@ -169,9 +175,9 @@ file_match match_replacement(const tailed_file& former, tailed_file& file) {
   const bool is_in_copied_directory = has_same_path && has_grown && stored.directory != file.at.directory;
   if (seen.empty()) return {is_in_copied_directory ? outcome::yes : outcome::no, &file};
   if (!is_distinctive && (!has_same_path || !has_grown || is_one_line(*file.content, seen))) return {};
-  auto warning = joined(file.at.path, " has been replaced by a file that begins with the same ", seen.end,
-                        " bytes; they are not sent again");
-  return {outcome::yes, &file, std::move(seen), is_in_copied_directory ? "" : std::move(warning)};
+  auto doubt = joined(file.at.path, " has been replaced by a file that begins with the same ", seen.end,
+                      " bytes; they are not sent again");
+  return {outcome::yes, &file, std::move(seen), is_in_copied_directory ? "" : std::move(doubt)};
 }
 
 file_match find_content(const tailed_file& lost, const std::vector<tailed_file*>& files,
@@ -186,7 +192,8 @@ file_match find_content(const tailed_file& lost, const std::vector<tailed_file*>
   if ((lost.at.known.empty() && lost.at.offset == 0)
       || (is_replaced && (has_same_time(lost, *replacement.file) || is_remounted(lost, *replacement.file))))
     return replacement;
-  auto rotated = find_rotated(lost, files, accepts_shorter && replacement.is == outcome::no);
+  auto rotated = find_rotated(lost, files,
+                              accepts_shorter && (replacement.is == outcome::no || replacement.has_stalled));
   if (rotated.is == outcome::no || rotated.file == replacement.file) return replacement;
   if (!is_replaced || has_same_time(lost, *rotated.file)) return rotated;
   // Both begin alike. The rotated file is either a copy of the other, or its predecessor.

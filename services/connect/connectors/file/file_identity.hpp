@@ -11,8 +11,9 @@ struct file_match {
   enum class outcome : uint8_t { no, yes, not_yet }; // not_yet: the file may be a copy that is being made
   outcome is = outcome::no;
   tailed_file* file = nullptr;
-  fingerprint seen = {};    // of what `file` shares with the other
-  std::string warning = {}; // if there is doubt
+  fingerprint seen = {}; // of what `file` shares with the other
+  std::string doubt = {};
+  bool has_stalled = false; // with not_yet: the file has stopped growing
 };
 
 // `file` has the device and inode of `lost`. A failure to read counts as no match.

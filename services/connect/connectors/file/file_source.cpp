@@ -4,6 +4,8 @@
 #include "services/connect/connectors/built_in.hpp"
 #include "services/connect/connectors/file/file_tracker.hpp"
 #include "services/connect/connectors/names.hpp"
+#include "services/connect/runtime/measuring_source.hpp"
+#include "services/connect/runtime/obstructed_source.hpp"
 #include "services/connect/runtime/topic_naming.hpp"
 
 #include <algorithm>
@@ -37,17 +39,18 @@ std::string absolute_glob(const std::string& pattern, const std::string& directo
 }
 
 // Positions that cannot be used are added to `problems`.
-std::map<std::string, file_position> decode_positions(const positions& committed,
-                                                      std::vector<error>& problems) {
-  std::map<std::string, file_position> out;
+file_tracker::stored_files decode_positions(const positions& committed, std::vector<error>& problems) {
+  file_tracker::stored_files out;
   for (const auto& [key, text] : committed) {
     if (key == host_key) {
       if (text != host_name())
         problems.push_back(blocked("the connector's positions are those of files on host " + text
                                        + ", and this is " + host_name(),
                                    "give the connector another name on each host"));
+    } else if (key.starts_with(file_tracker::skipped_prefix)) {
+      out.skipped.insert(key);
     } else if (auto position = file_position::decode(key, text)) {
-      out.emplace(key, std::move(*position));
+      out.positions.emplace(key, std::move(*position));
     } else {
       problems.push_back(
           blocked("the position of " + key + " is damaged", "start over with pessoa connect reset"));
@@ -56,9 +59,13 @@ std::map<std::string, file_position> decode_positions(const positions& committed
   return out;
 }
 
-class file_source final : public source, public topic_naming {
+class file_source final : public source,
+                          public topic_naming,
+                          public obstructed_source,
+                          public measuring_source {
 public:
-  explicit file_source(settings& given) : topic_(read_topic_pattern(given)) {
+  explicit file_source(settings& given)
+      : name_(given.name()), topic_(read_topic_pattern(given)), doubts_(given) {
     for (const auto& pattern : given.texts("paths")) {
       if (const auto why = why_no_local_path(pattern)) given.refuse("paths", "has an entry that " + *why);
       patterns_.push_back(absolute_glob(pattern, given.directory()));
@@ -71,18 +78,12 @@ public:
 
   [[nodiscard]] std::vector<std::string> named_topics() const override { return {topic_}; }
 
-  // It scans as a run does, and drops the positions.
   check_report check_all(const check_context& context) override {
     check_report report;
     report.topics = {topic_};
-    file_tracker tracker{patterns_,
-                         decode_positions(context.committed.value_or(positions{}), report.problems)};
-    source_batch scanned;
-    const auto deadline = tailed_file::clock::now() + check_time;
-    for (tracker.scan(scanned); tracker.is_undecided() && tailed_file::clock::now() < deadline;
-         tracker.scan(scanned))
-      std::this_thread::sleep_for(100ms);
-    for (const auto& [path, problem] : tracker.problems())
+    auto scanned = survey(context.committed.value_or(positions{}), report.problems);
+    add_new_doubts(report, name_, scanned.positions);
+    for (const auto& [path, problem] : tracker_->problems())
       report.problems.push_back(problem);
     file_search search;
     for (const auto& pattern : patterns_)
@@ -94,10 +95,18 @@ public:
     return report;
   }
 
+  result<source_gauges> measure(const source_task& /*task*/, const positions& committed) override {
+    std::vector<error> problems;
+    survey(committed, problems);
+    if (!problems.empty()) return problems.front();
+    problems_ = tracker_->problems();
+    return source_gauges{{"lag_bytes", lag_bytes()}};
+  }
+
   result<void> open(const source_task& task, const positions& committed) override {
     ends_ = task.ends_when_caught_up;
     std::vector<error> problems;
-    tracker_.emplace(patterns_, decode_positions(committed, problems));
+    load(committed, problems);
     if (!problems.empty()) return problems.front();
     if (!committed.contains(host_key)) next_.positions[host_key] = host_name();
     next_.topics.push_back({topic_});
@@ -105,29 +114,71 @@ public:
   }
 
   result<source_batch> read(size_t bytes, std::chrono::milliseconds /*wait*/) override {
-    if (failure_) return *failure_;
     auto batch = std::exchange(next_, {});
-    if (queue_.empty()) scan(batch);
+    const bool has_scanned = queue_.empty();
+    if (has_scanned) scan(batch);
     if (!queue_.empty()) {
       auto& file = *queue_.front();
       const auto done = read_from(file, batch, bytes);
       if (!done) note_problem(file.at.path, done.error(), batch);
       if (!done || !file.has_unread()) queue_.pop_front();
     }
-    int64_t lag = 0;
-    for (const auto* file : queue_)
-      lag += file->unread_bytes();
-    batch.gauges = {{"lag_bytes", lag}, {"files", open_files_}, {"unreadable_paths", std::ssize(problems_)}};
-    batch.caught_up = queue_.empty() && !(ends_ && has_more_to_wait_for());
-    // The other files do not wait for one that cannot be read, but a run with -e must not report success.
-    if (ends_ && batch.caught_up && !problems_.empty()) {
-      failure_ = problems_.begin()->second;
-      batch.caught_up = false;
-    }
+    doubts_.flush(batch);
+    if (has_scanned) lag_beside_queue_ = lag_bytes() - queued_bytes();
+    batch.gauges = {{"lag_bytes", lag_beside_queue_ + queued_bytes()},
+                    {"files", open_files_},
+                    {"unreadable_paths", std::ssize(problems_)}};
+    is_caught_up_ = batch.caught_up = queue_.empty() && !(ends_ && has_more_to_wait_for());
     return batch;
   }
 
+  // The other files do not wait for one that cannot be read, also with -e.
+  [[nodiscard]] std::optional<error> obstacle() const override {
+    if (problems_.empty() || (ends_ && !is_caught_up_)) return std::nullopt;
+    return problems_.begin()->second;
+  }
+
+  void committed(const position_changes& stored) override { doubts_.note_stored(stored); }
+
 private:
+  void load(positions committed, std::vector<error>& problems) {
+    doubts_.load(committed);
+    tracker_.emplace(patterns_, decode_positions(committed, problems), doubts_);
+  }
+
+  // Scans as a run does, and reads no line.
+  source_batch survey(const positions& committed, std::vector<error>& problems) {
+    load(committed, problems);
+    source_batch scanned;
+    const auto deadline = tailed_file::clock::now() + check_time;
+    for (tracker_->scan(scanned); tracker_->is_undecided() && tailed_file::clock::now() < deadline;
+         tracker_->scan(scanned))
+      std::this_thread::sleep_for(100ms);
+    doubts_.flush(scanned);
+    return scanned;
+  }
+
+  [[nodiscard]] int64_t queued_bytes() const {
+    int64_t out = 0;
+    for (const auto* file : queue_)
+      out += file->unread_bytes();
+    return out;
+  }
+
+  // With the files that are held back, or cannot be read.
+  [[nodiscard]] int64_t lag_bytes() const {
+    int64_t out = 0;
+    std::map<std::string_view, int64_t> taken; // by path
+    for (const auto& file : tracker_->files()) {
+      out += file->is_held ? file->at.status.size : file->unread_bytes();
+      if (problems_.contains(file->at.path)) taken[file->at.path] = file->at.offset + file->unread_bytes();
+    }
+    for (const auto& [path, problem] : problems_)
+      if (const auto status = status_of(path); status && status->is_regular)
+        out += std::max<int64_t>(0, status->size - taken[path]);
+    return out;
+  }
+
   void scan(source_batch& batch) {
     tracker_->scan(batch);
     problems_.clear();
@@ -138,6 +189,9 @@ private:
       open_files_ += file->content ? 1 : 0;
       if (file->has_unread() || last_line_is_due(*file))
         queue_.push_back(file.get());
+      else if (ends_ && is_being_written(*file))
+        batch.warnings.push_back(
+            file->at.path + " is open for writing, so its unfinished last line waits for the next run");
       else if (file->has_unfinished_line() && file->is_quiet(unfinished_warning_time))
         batch.warnings.push_back(file->at.path
                                  + " does not end with a line feed: its last line waits for one, for a "
@@ -159,23 +213,28 @@ private:
     const auto& files = tracker_->files();
     return tracker_->is_undecided() || std::any_of(files.begin(), files.end(), [this](const auto& file) {
              return !problems_.contains(file->at.path)
-                    && (file->has_unfinished_line() || file->was_interrupted());
+                    && ((file->has_unfinished_line() && !is_being_written(*file)) || file->was_interrupted());
            });
+  }
+
+  static bool is_being_written(const tailed_file& file) {
+    return file.has_unfinished_line() && file.content->is_open_for_writing();
   }
 
   [[nodiscard]] bool last_line_is_due(const tailed_file& file) const {
     if (!file.has_unfinished_line() || file.has_unread() || file.was_interrupted()) return false;
     const bool has_moved = (file.is_rotated() && file.was_renamed) || !file.matches;
-    return file.is_sealed || (ends_ && file.is_unmodified(final_quiet_time))
+    return file.is_sealed || (ends_ && file.is_unmodified(final_quiet_time) && !is_being_written(file))
            || (has_moved && file.is_quiet(renamed_quiet_time));
   }
 
   result<void> read_from(tailed_file& file, source_batch& batch, size_t bytes) {
-    auto done = file.read(batch, topic_, bytes);
+    auto done = file.read(batch, topic_, bytes, doubts_);
     if (done && last_line_is_due(file)) {
       if (file.is_rotated())
-        batch.warnings.push_back(file.at.path
-                                 + " was rotated within a line, whose parts are sent as separate records");
+        doubts_.report(
+            blocked(file.at.path + " was rotated within a line, whose parts are sent as separate records",
+                    "have each line written in one call"));
       file.finish_line(batch, topic_);
     }
     if (std::exchange(file.needs_saving, false)) batch.positions[file.key] = file.at.encode();
@@ -183,15 +242,15 @@ private:
     return done;
   }
 
-  std::string topic_;
+  std::string name_, topic_;
+  doubt_book doubts_;
   std::vector<std::string> patterns_;
-  bool ends_ = false;
+  bool ends_ = false, is_caught_up_ = false;
   std::optional<file_tracker> tracker_;
   std::deque<tailed_file*> queue_; // those with work, as of the last scan
   source_batch next_;              // for the first batch
   file_problems problems_;         // since the last scan
-  int64_t open_files_ = 0;
-  std::optional<error> failure_;
+  int64_t open_files_ = 0, lag_beside_queue_ = 0;
 };
 
 } // namespace

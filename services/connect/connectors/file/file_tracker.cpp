@@ -18,8 +18,10 @@ constexpr auto retirement_time = 30s, compression_pause = 10s, overwrite_pause =
 // One listing can miss a copy that is being made, renamed or compressed, however long the scan takes.
 constexpr auto search_time = 300ms;
 constexpr int64_t searches_min = 4;
-constexpr size_t missing_files_max = 1000;
-constexpr std::string_view use_renaming = ". Rotate by renaming, not with copytruncate";
+constexpr size_t missing_files_max = 1000, skipped_files_max = 10'000;
+constexpr int64_t remembered_bytes_min = 1024;
+constexpr const char* use_renaming = "rotate by renaming, not with copytruncate";
+constexpr const char* stalled_copy_prefix = "copy/";
 
 uint64_t directory_hash(const std::string& path) {
   const auto status = status_of(directory_in(path));
@@ -85,8 +87,9 @@ bool looks_random(std::string_view bytes) {
 
 } // namespace
 
-file_tracker::file_tracker(std::vector<std::string> globs, std::map<std::string, file_position> stored)
-    : globs_(std::move(globs)) {
+file_tracker::file_tracker(std::vector<std::string> globs, stored_files known, doubt_book& doubts)
+    : globs_(std::move(globs)), doubts_(doubts), skipped_(std::move(known.skipped)) {
+  auto& stored = known.positions;
   std::set<std::string> paths;
   for (auto& [key, position] : stored) {
     if (position.first_bytes) position.origin = position.path = resolve_link(position.path);
@@ -110,6 +113,9 @@ void file_tracker::scan(source_batch& batch) {
   problems_.clear();
   unsettled_origins_.clear();
   is_undecided_ = false;
+  stalled_copies_.clear();
+  for (const auto& file : files_)
+    file->is_held = false;
   search_.next_round();
   discover();
   // From the newest: then the size of a rotated file includes all that was written before its successor's lines.
@@ -124,12 +130,15 @@ void file_tracker::scan(source_batch& batch) {
   age_gaps();
   for (const auto& file : files_) {
     if (file->was_the_log && file->content && !file->matches && !is_in_family(file->at))
-      warn_of_unread_rotations(*file);
+      doubt_unread_rotations(*file);
     retire(*file);
     if (file->problem && !file->is_forgotten && !file->at.status.is_deleted)
       problems_.emplace(file->at.path, *file->problem);
   }
+  for (const auto& subject : doubts_.subjects(stalled_copy_prefix))
+    if (!is_undecided_ && !stalled_copies_.contains(subject)) doubts_.release(subject);
   save(batch.positions);
+  batch.positions.merge(std::exchange(newly_skipped_, {}));
   for (auto& warning : std::exchange(warnings_, {}))
     batch.warnings.push_back(std::move(warning));
 }
@@ -206,8 +215,9 @@ void file_tracker::discover_passed_targets(const found_file& target,
                                    " matches no glob, and is read because a link has moved past it from ",
                                    former->path, " to ", target.path));
     } else if (status->size > 0) {
-      warnings_.push_back(joined(path, " is not read; if a link has pointed to it between ", former->path,
-                                 " and ", target.path, ", its lines are lost"));
+      doubt_unread(path, status->inode,
+                   joined(path, " is not read; if a link has pointed to it between ", former->path, " and ",
+                          target.path, ", its lines are lost"));
     }
   }
 }
@@ -384,10 +394,12 @@ void file_tracker::inspect(tailed_file& file) {
         || (before.size == 0 && !now.is_same_version(before) && !file.is_rotated()))
       note_gap(file.at.origin, before.modified_ns);
     if (file.at.status.is_deleted && before.is_deleted && file.at.status.size > before.size)
-      warnings_.push_back(
-          file.at.path
-          + " was deleted, but a program still writes to it; lines are lost once that program "
-            "pauses or the worker stops. Have it reopen its log after a rotation");
+      doubts_.holds(
+          "deleted/" + file.at.path, std::to_string(now.inode),
+          blocked(file.at.path
+                      + " was deleted, but a program still writes to it; lines are lost once that program "
+                        "pauses or the worker stops",
+                  "have it reopen its log after a rotation"));
     return;
   }
   file_position position;
@@ -437,14 +449,31 @@ void file_tracker::recover(tailed_file& lost, std::vector<tailed_file*>& unclaim
   auto match = find_content(lost, unclaimed, is_overdue && !lost.at.is_finished);
   if (match.is == outcome::yes) {
     std::erase(unclaimed, match.file);
-    warn_of_rotation(lost, match);
+    doubt_rotation(lost, match);
     move_into(lost, std::move(match));
+  } else if (match.has_stalled && is_overdue) {
+    await_copy(lost, match);
+    unsettled_origins_.insert(lost.at.origin);
   } else if (match.is == outcome::not_yet || !is_overdue) {
     is_undecided_ = true;
     unsettled_origins_.insert(lost.at.origin);
   } else if (!may_be_unreadable(lost)) {
     give_up(lost);
   }
+}
+
+// If it were read as a new file, and then grew into the former one, its lines would be repeated.
+void file_tracker::await_copy(tailed_file& former, const file_match& match) {
+  auto& file = *match.file;
+  const auto& subject = *stalled_copies_.insert(stalled_copy_prefix + file.at.path).first;
+  file.is_held = doubts_.holds(
+      subject, std::to_string(file.at.status.inode),
+      blocked(joined(file.at.path, " has only the beginning of the ", former.at.offset,
+                     " bytes that were read there, and waits: if it is a copy, its lines would be repeated, "
+                     "and if it is a new log, any later lines of the former one are lost"),
+              "finish the copy"));
+  if (file.is_held) return;
+  file.is_no_copy = former.at.is_finished = is_undecided_ = true;
 }
 
 bool file_tracker::may_be_unreadable(const tailed_file& lost) const {
@@ -457,23 +486,27 @@ bool file_tracker::may_be_unreadable(const tailed_file& lost) const {
   });
 }
 
-void file_tracker::warn_of_rotation(const tailed_file& lost, const file_match& match) {
+void file_tracker::doubt_rotation(const tailed_file& lost, const file_match& match) {
   const auto& at = lost.at;
   const auto& copy = match.file->at;
-  if (!match.warning.empty()) warnings_.push_back(match.warning);
+  if (!match.doubt.empty()) doubts_.report(blocked(match.doubt, ""));
   if (at.is_finished || name_in(copy.path) == name_in(at.path)) return;
   const auto live = status_of(at.origin);
   const bool is_inode_reused = at.status.born_ns == 0 && live && live->born_ns >= copy.status.modified_ns;
   if (lost.was_overwritten && !lost.is_rotated() && !is_inode_reused)
-    warnings_.push_back(joined(at.path, " was truncated after byte ", at.offset,
-                               ", and the rest is read from ", copy.path,
-                               "; lines written between the copy and the truncation are lost", use_renaming));
+    doubts_.report(
+        blocked(joined(at.path, " was truncated after byte ", at.offset, ", and the rest is read from ",
+                       copy.path, "; lines written between the copy and the truncation are lost"),
+                use_renaming));
   else if (match.seen.end < at.known.end)
-    warnings_.push_back(joined(at.path, " was deleted, and its copy ", copy.path,
-                               " is shorter; if it had more than ", at.offset, " bytes, the rest is lost"));
+    doubts_.report(blocked(joined(at.path, " was deleted, and its copy ", copy.path,
+                                  " is shorter; if it had more than ", at.offset, " bytes, the rest is lost"),
+                           ""));
   else if (!lost.was_overwritten && copy.status.inode != at.status.inode && (!live || live->size == 0))
-    warnings_.push_back(joined("nothing was written to ", at.origin, " since it was rotated to ", copy.path,
-                               "; if its program has not reopened it, what that program writes is lost"));
+    doubts_.report(
+        blocked(joined("nothing was written to ", at.origin, " since it was rotated to ", copy.path,
+                       "; if its program has not reopened it, what that program writes is lost"),
+                ""));
 }
 
 void file_tracker::move_into(tailed_file& lost, file_match match) {
@@ -539,16 +572,18 @@ void file_tracker::give_up(tailed_file& lost) {
                                    return file->is_new() && !file->is_candidate && !file->is_stranger()
                                           && file->is_rotated() && file->at.origin == at.origin;
                                  }));
+  const bool was_truncated = lost.was_overwritten && !lost.is_rotated();
   if (!at.is_finished && !is_covered)
-    warnings_.push_back(
-        lost.was_overwritten && !lost.is_rotated()
-            ? joined(at.path,
-                     " was truncated or overwritten, and is read from its start; if it had more than ",
-                     at.offset, " bytes, the rest is lost", use_renaming)
-            : joined(at.path, " was deleted or overwritten; if it had more than ", at.offset,
-                     " bytes, the rest is lost"));
+    doubts_.report(blocked(joined(at.path,
+                                  was_truncated ? " was truncated or overwritten, and is read from its start"
+                                                : " was deleted or overwritten",
+                                  "; if it had more than ", at.offset, " bytes, the rest is lost"),
+                           was_truncated ? use_renaming : ""));
   mark_missing(lost);
-  lost.is_forgotten = lost.is_forgotten || lost.was_overwritten || status_of(at.path);
+  // An empty file in its place may yet become its copy.
+  const auto successor = status_of(at.path);
+  if (!successor || successor->size > 0 || at.known.whole.bytes < remembered_bytes_min)
+    lost.is_forgotten = lost.is_forgotten || lost.was_overwritten || successor;
 }
 
 void file_tracker::keep_copies_among_candidates() {
@@ -585,11 +620,11 @@ void file_tracker::age_gaps() {
     if (!each.is_empty_again || std::any_of(files_.begin(), files_.end(), is_its_copy)) continue;
     is_undecided_ = is_undecided_ || each.scans_left > 0;
     if (each.scans_left == 0)
-      warnings_.push_back(
+      doubts_.report(blocked(
           joined(origin,
                  " has changed since it was last seen, but is still empty, and no copy was found; if it "
-                 "was written and truncated, those lines are lost",
-                 use_renaming));
+                 "was written and truncated, those lines are lost"),
+          use_renaming));
   }
   std::erase_if(gaps_, [](const auto& each) { return each.second.scans_left == 0; });
 }
@@ -629,15 +664,17 @@ bool file_tracker::has_evidence(tailed_file& stranger, const std::vector<tailed_
     if (at.status.modified_ns >= since_ns && (at.status.born_ns == 0 || at.status.born_ns >= since_ns))
       return true;
   }
-  if (is_named_alike && stranger.is_skipped && !std::exchange(stranger.was_mentioned, true))
-    warnings_.push_back(
-        joined(at.path, " is not read: no glob matches it, and it does not seem to be a new rotated form of ",
-               at.origin));
+  // A usual name has shown that it was rotated earlier.
+  if (is_named_alike && stranger.is_skipped && !mark.is_usual(members.size()))
+    doubt_unread(at.path, at.status.inode,
+                 joined(at.path,
+                        " is not read: no glob matches it, and it does not seem to be a new rotated form of ",
+                        at.origin));
   return false;
 }
 
 // Names such as app-2.log are not followed, because they may as well be the logs of other processes.
-void file_tracker::warn_of_unread_rotations(const tailed_file& moved) {
+void file_tracker::doubt_unread_rotations(const tailed_file& moved) {
   const auto& at = moved.at;
   const auto directory = directory_in(at.path);
   const rotation_mark known{name_in(at.path), name_in(at.origin)};
@@ -653,9 +690,15 @@ void file_tracker::warn_of_unread_rotations(const tailed_file& moved) {
     const auto status = status_of(path);
     if (status && status->modified_ns > at.status.modified_ns && !open_.contains(status->id())
         && !matches_glob(path))
-      warnings_.push_back(joined(path, " may be a rotated form of ", at.origin,
-                                 ", and is not read; its lines are lost unless a glob matches it"));
+      doubt_unread(path, status->inode,
+                   joined(path, " may be a rotated form of ", at.origin,
+                          ", and is not read; its lines are lost unless a glob matches it"));
   }
+}
+
+void file_tracker::doubt_unread(const std::string& path, uint64_t inode, const std::string& message) {
+  doubts_.holds("unread/" + path, std::to_string(inode),
+                blocked(message, "to read it, first match it in paths"));
 }
 
 // -- new files ---
@@ -671,6 +714,11 @@ void file_tracker::judge_new_files() {
     return std::tuple{file->content->is_compressed(), !is_copied_from, name_in(file->at.path).size()};
   };
   std::stable_sort(waiting.begin(), waiting.end(), [&rank](auto* a, auto* b) { return rank(a) < rank(b); });
+  const auto awaits_person = [this](const std::string& origin) {
+    return !stalled_copies_.empty() && std::ranges::any_of(files_, [&origin](const auto& each) {
+      return each->is_held && each->at.origin == origin;
+    });
+  };
   for (auto* file : waiting) {
     const auto judged = unsettled_origins_.contains(file->at.origin) ? result<void>{} : judge(*file);
     if (!judged) {
@@ -679,7 +727,8 @@ void file_tracker::judge_new_files() {
       if (file->is_skipped) file->problem = judged.error();
     }
     if (file->content) file->content->release_buffers();
-    is_undecided_ = is_undecided_ || (judged && file->is_new() && !file->is_skipped);
+    is_undecided_ =
+        is_undecided_ || (judged && file->is_new() && !file->is_skipped && !awaits_person(file->at.origin));
   }
 }
 
@@ -689,8 +738,9 @@ result<void> file_tracker::judge(tailed_file& file) {
   PESSOA_TRY(const bool may_be_copy, take_as_copy(file));
   if (may_be_copy) return {};
   file.is_skipped = file.is_stranger();
-  if (file.is_skipped || (file.content->is_compressed() && holds_back_compressed(file))) return {};
-  return begin_reading(file);
+  if (file.is_skipped) return {};
+  PESSOA_TRY(const bool is_held_back, file.content->is_compressed() ? holds_back_compressed(file) : false);
+  return is_held_back ? result<void>{} : begin_reading(file);
 }
 
 // A directory can be replaced by its copy while the former files are open, or come back after they were given up.
@@ -706,12 +756,13 @@ bool file_tracker::take_as_replacement(tailed_file& file) {
       continue;
     auto match = match_replacement(*former, file);
     if (match.is == outcome::no || match.seen.empty()) {
+      if (match.has_stalled) await_copy(*former, match);
       if (match.is == outcome::not_yet) return true;
       former->is_forgotten = at.is_missing;
       continue;
     }
     if (former->has_unread()) return true;
-    if (!match.warning.empty()) warnings_.push_back(match.warning);
+    if (!match.doubt.empty()) doubts_.report(blocked(match.doubt, ""));
     file.at.offset = at.offset;
     file.at.after_unfinished = at.after_unfinished;
     file.at.is_finished = file.at.is_copy = at.is_copy;
@@ -748,24 +799,44 @@ result<bool> file_tracker::take_as_copy(tailed_file& file) {
 }
 
 // Only what was rotated since the connector began is read from compressed files.
-bool file_tracker::holds_back_compressed(tailed_file& file) {
+result<bool> file_tracker::holds_back_compressed(tailed_file& file) {
   auto& at = file.at;
   const auto& content = *file.content;
   // Compressors set the time of the original when they have finished, and then delete it.
   const std::string original{without_compression_suffix(at.path)};
   const bool may_be_unfinished = file.is_rotated() && original != at.path && status_of(original);
   if ((may_be_unfinished && !file.is_unmodified(compression_pause)) || !content.is_unchanged()) return true;
-  const bool is_recent = file.is_rotated() && at.status.modified_ns > at.since_ns && !at.is_finished;
-  // A copy of its directory may renew its time.
-  if (!is_recent && !std::exchange(at.is_finished, true)) file.needs_saving = true;
+  // A copy of its directory may renew its time, and a rotation its name.
+  PESSOA_TRY(const auto signature, content.raw_signature());
+  const auto key = joined(skipped_prefix, signature);
+  const bool is_known = at.is_finished || skipped_.contains(key);
+  const bool is_recent = file.is_rotated() && at.status.modified_ns > at.since_ns && !is_known;
   file.is_skipped = !is_recent || !content.is_readable();
-  if (is_recent && file.is_skipped)
-    warnings_.push_back(
-        joined(at.path, " is compressed with ", content.compression(),
-               ", and is skipped; lines that were not read before are lost. Use gzip or zstd"));
-  else if (file.is_skipped && file.matches)
-    warnings_.push_back(at.path + " is compressed, and is skipped");
-  return file.is_skipped;
+  if (!file.is_skipped) return false;
+  if (!is_recent && skipped_.size() < skipped_files_max && skipped_.insert(key).second)
+    newly_skipped_[key] = "";
+  if (!std::exchange(at.is_finished, true)) file.needs_saving = true;
+  if (is_known || was_read_uncompressed(file)) return true;
+  if (is_recent)
+    doubts_.report(blocked(joined(at.path, " is compressed with ", content.compression(),
+                                  ", and is skipped; lines that were not read before are lost"),
+                           "compress with gzip or zstd"));
+  else if (!file.is_rotated())
+    doubts_.report(blocked(at.path + " is compressed, and is no rotated form of a log, so it is not read",
+                           "to read it, decompress it"));
+  else if (file.matches)
+    warnings_.push_back(at.path
+                        + " is compressed, and is skipped, because it was rotated before the first run");
+  return true;
+}
+
+// Compressors keep the time of the original.
+bool file_tracker::was_read_uncompressed(const tailed_file& file) const {
+  return std::ranges::any_of(files_, [&file](const auto& other) {
+    return !other->at.known.empty() && other->at.origin == file.at.origin
+           && other->at.status.modified_ns == file.at.status.modified_ns
+           && (other->at.is_finished || other->content);
+  });
 }
 
 result<void> file_tracker::begin_reading(tailed_file& file) {

@@ -15,7 +15,14 @@ class file_tracker {
 public:
   using file_list = std::vector<std::unique_ptr<tailed_file>>;
 
-  file_tracker(std::vector<std::string> globs, std::map<std::string, file_position> stored);
+  struct stored_files {
+    std::map<std::string, file_position> positions;
+    std::set<std::string> skipped; // keys of compressed files that predate the connector
+  };
+  static constexpr std::string_view skipped_prefix = "skipped/";
+
+  // `doubts` outlives it.
+  file_tracker(std::vector<std::string> globs, stored_files stored, doubt_book& doubts);
 
   // Adds warnings and changed positions to the batch.
   void scan(source_batch& batch);
@@ -60,7 +67,7 @@ private:
   void recover_lost();
   void recover(tailed_file& lost, std::vector<tailed_file*>& unclaimed);
   void move_into(tailed_file& lost, file_match match);
-  void warn_of_rotation(const tailed_file& lost, const file_match& match);
+  void doubt_rotation(const tailed_file& lost, const file_match& match);
   void give_up(tailed_file& lost);
   void keep_copies_among_candidates();
   [[nodiscard]] bool may_be_unreadable(const tailed_file& lost) const;
@@ -70,7 +77,7 @@ private:
   void age_gaps();
   bool adopt_strangers();
   bool has_evidence(tailed_file& stranger, const std::vector<tailed_file*>& members);
-  void warn_of_unread_rotations(const tailed_file& moved);
+  void doubt_unread_rotations(const tailed_file& moved);
   [[nodiscard]] bool matches_glob(const std::string& path) const;
 
   // -- new files ---
@@ -78,13 +85,18 @@ private:
   result<void> judge(tailed_file& file);
   result<bool> take_as_copy(tailed_file& file);
   bool take_as_replacement(tailed_file& file);
-  bool holds_back_compressed(tailed_file& file);
+  result<bool> holds_back_compressed(tailed_file& file);
+  [[nodiscard]] bool was_read_uncompressed(const tailed_file& file) const;
+  void await_copy(tailed_file& former, const file_match& match);
   result<void> begin_reading(tailed_file& file);
 
+  void doubt_unread(const std::string& path, uint64_t inode, const std::string& message);
   void retire(tailed_file& file);
   void save(position_changes& changes);
 
   std::vector<std::string> globs_;
+  doubt_book& doubts_;
+  std::set<std::string> skipped_;
   file_search search_;
   file_list files_;
   uint64_t next_number_ = 0;        // for keys
@@ -97,6 +109,8 @@ private:
   std::set<std::string> unsettled_origins_; // their new files wait for a lost one
   file_problems problems_;
   notes warnings_;
+  position_changes newly_skipped_;
+  std::set<std::string> stalled_copies_; // as subjects of doubts
   bool is_undecided_ = false;
 };
 

@@ -70,11 +70,12 @@ line_splitter::emit tailed_file::adder(source_batch& batch, const std::string& t
   };
 }
 
-result<void> tailed_file::read(source_batch& batch, const std::string& topic, size_t bytes) {
+result<void> tailed_file::read(source_batch& batch, const std::string& topic, size_t bytes,
+                               doubt_book& doubts) {
   const auto add = adder(batch, topic);
   result<void> done;
   for (size_t fed = 0; done && has_unread() && std::max(fed, batch.bytes) < bytes; fed += line_piece_bytes)
-    done = read_piece(batch, add);
+    done = read_piece(doubts, add);
   note_progress();
   if (!content->is_compressed() || (done && !is_at_end_)) return done;
   is_at_end_ = true;
@@ -86,7 +87,7 @@ result<void> tailed_file::read(source_batch& batch, const std::string& topic, si
   return {};
 }
 
-result<void> tailed_file::read_piece(source_batch& batch, const line_splitter::emit& add) {
+result<void> tailed_file::read_piece(doubt_book& doubts, const line_splitter::emit& add) {
   const auto next = lines_.fed();
   const auto from = std::min(next, std::max(at.known.start, next - file_content::look_back_bytes));
   auto end = next + static_cast<int64_t>(line_piece_bytes);
@@ -99,16 +100,17 @@ result<void> tailed_file::read_piece(source_batch& batch, const line_splitter::e
   if (is_at_end_) return {};
   const auto known = static_cast<size_t>(next - from);
   const auto piece = before_hole(std::string_view{buffer}.substr(known), !lines_.has_unfinished());
-  if (piece.empty()) return skip_hole(batch, add);
+  if (piece.empty()) return skip_hole(doubts, add);
   at.known.extend(from, std::string_view{buffer}.substr(0, known + piece.size()));
   if (lines_.after_unfinished() && !lines_.has_unfinished() && piece.front() != '\n' && piece.front() != '\r')
-    batch.warnings.push_back(joined(at.path, " continues at byte ", next,
-                                    " a line that was sent unfinished, so its parts are separate records"));
+    doubts.report(blocked(joined(at.path, " continues at byte ", next,
+                                 " a line that was sent unfinished, so its parts are separate records"),
+                          "have each line written in one call"));
   lines_.feed(piece, add);
   return {};
 }
 
-result<void> tailed_file::skip_hole(source_batch& batch, const line_splitter::emit& add) {
+result<void> tailed_file::skip_hole(doubt_book& doubts, const line_splitter::emit& add) {
   const auto start = lines_.fed();
   PESSOA_TRY(const auto data, content->find_data(start));
   PESSOA_TRY(const bool is_same, is_intact());
@@ -117,8 +119,9 @@ result<void> tailed_file::skip_hole(source_batch& batch, const line_splitter::em
   is_at_end_ = !data || !is_same || (!content->is_compressed() && *data >= at.status.size);
   if (is_at_end_) return {};
   if (start > 0)
-    batch.warnings.push_back(joined(at.path, " has a hole of ", *data - start, " NUL bytes at byte ", start,
-                                    ", which is skipped"));
+    doubts.report(blocked(joined(at.path, " has a hole of ", *data - start, " NUL bytes at byte ", start,
+                                 ", where lines may be lost"),
+                          ""));
   lines_.finish(add);
   lines_ = line_splitter{*data};
   return {};

@@ -1,6 +1,7 @@
 // The lines of one log file, and how far they were read. Rotation may move them to another file, such as a compressed copy.
 #pragma once
 
+#include "services/connect/connectors/doubt_book.hpp"
 #include "services/connect/connectors/file/file_position.hpp"
 #include "services/connect/connectors/lines.hpp"
 
@@ -20,7 +21,7 @@ public:
   // Reading goes on at `at.offset` of this file.
   void attach(std::unique_ptr<file_content> file);
   // Adds lines, up to the size that inspect() saw. Holes are skipped.
-  result<void> read(source_batch& batch, const std::string& topic, size_t bytes);
+  result<void> read(source_batch& batch, const std::string& topic, size_t bytes, doubt_book& doubts);
   void finish_line(source_batch& batch, const std::string& topic);
 
   // Nothing of it is known yet, so it may be a copy or the replacement of another.
@@ -49,7 +50,8 @@ public:
   bool is_candidate = false;    // it is open only because it may have the content of a lost file
   bool needs_evidence = false;  // that it is a rotated form of its origin
   bool is_adopted = false;      // that evidence was found
-  bool was_mentioned = false;   // as a stranger
+  bool is_held = false;         // in this scan: it may be a copy that has stalled
+  bool is_no_copy = false;      // a person has decided that
   bool was_renamed = false;     // in this run
   bool was_the_log = false;     // it has left its origin in this run
   bool is_skipped = false;      // until the file changes
@@ -65,8 +67,8 @@ public:
 
 private:
   result<bool> is_intact();
-  result<void> read_piece(source_batch& batch, const line_splitter::emit& add);
-  result<void> skip_hole(source_batch& batch, const line_splitter::emit& add);
+  result<void> read_piece(doubt_book& doubts, const line_splitter::emit& add);
+  result<void> skip_hole(doubt_book& doubts, const line_splitter::emit& add);
   void note_progress();
   [[nodiscard]] line_splitter::emit adder(source_batch& batch, const std::string& topic) const;
 

@@ -82,13 +82,13 @@ result<std::vector<item_outcome>> judge_items(const search_client& client, const
     http_response reply{item.at("status").get<long>()};
     if (reply.succeeded() || (each.contains("delete") && reply.status == 404 && !item.contains("error"))) {
       outcomes.push_back({item.value("result", program::json{}) == "noop" ? kind::dropped : kind::stored, "",
-                          item.value("_index", "")});
+                          text_at(item, "/_index"), text_at(item, "/_id")});
       continue;
     }
     const item_facts facts{reply.status, text_at(item, "/error/type"), text_at(item, "/error/reason"),
                            !member_at(item, "/error/header/processor_type").is_null()};
     if (reply.status == 409 && (facts.type.empty() || facts.type == "version_conflict_engine_exception")) {
-      outcomes.push_back({kind::conflict, "", text_at(item, "/_index")});
+      outcomes.push_back({kind::conflict, "", text_at(item, "/_index"), text_at(item, "/_id")});
     } else if (!each.contains("delete") && blames_document(facts, has_pipeline, any_was_stored)) {
       const auto cause = text_at(item, "/error/caused_by/reason");
       reply.body = joined(facts.type, ": ", facts.reason, cause.empty() ? "" : ": ", cause);

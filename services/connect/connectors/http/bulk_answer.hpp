@@ -15,6 +15,7 @@ struct item_outcome {
   kind is = kind::stored;
   std::string reason = {}; // of a refusal
   std::string index = {};  // that has stored it; empty if the server does not tell
+  std::string id = {};     // likewise
 };
 
 // The request as a whole was refused for its size or for one of its documents.

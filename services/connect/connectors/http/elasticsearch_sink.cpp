@@ -7,7 +7,9 @@
 #include "services/connect/connectors/findings.hpp"
 #include "services/connect/connectors/http/bulk_answer.hpp"
 #include "services/connect/connectors/http/index_claim.hpp"
+#include "services/connect/connectors/input_descriptions.hpp"
 #include "services/connect/connectors/names.hpp"
+#include "services/connect/runtime/describable_sink.hpp"
 #include "services/connect/runtime/resuming_sink.hpp"
 #include "services/connect/select/select_setting.hpp"
 #include "services/formats/json_members.hpp"
@@ -49,13 +51,14 @@ result<void> append_action(std::string& body, const index_claim& index, const si
   return {};
 }
 
-class elasticsearch_sink final : public resuming_sink {
+class elasticsearch_sink final : public resuming_sink, public describable_sink {
 public:
   explicit elasticsearch_sink(settings& given)
       : client_(given), name_(given.name()), index_pattern_(given.text("index")),
         topics_(given.texts("topics")), stops_(given.text("on_bad_record", "stop") == "stop"),
-        may_have_keys_(lower_case(given.text("key", "")) != "null"
-                       && !read_select_effects(given).drops_keys) {
+        may_have_keys_(lower_case(given.text("key", "")) != "null" && !read_select_effects(given).drops_keys),
+        key_texts_(read_select_effects(given).key_texts), descriptions_(given) {
+    if (given.has("key") && may_have_keys_) key_texts_[""] = given.text("key");
     for (const auto& topic : topics_)
       if (!is_index_name(index_for(topic)) || index_pattern_ != lower_case(index_pattern_))
         given.refuse(
@@ -64,8 +67,7 @@ public:
   }
 
   [[nodiscard]] std::string guarantee() const override {
-    return "repeats have no effect; a worker that is paused for longer than index.gc_deletes can revive a "
-           "deleted document";
+    return "repeats have no effect, unless a worker is paused for longer than index.gc_deletes";
   }
   [[nodiscard]] batch_limits limits() const override { return {bulk_bytes_max / 2}; }
 
@@ -81,6 +83,7 @@ public:
         if (partition.group_offset > 0 && index_for(partition.topic.name) == index.name())
           index.set_resumes();
       }
+      add_problem(report, check_computed_ids(topic));
       index.check(topic, may_have_keys_, report);
       if (!may_have_keys_ || topic.config["cleanup.policy"].find("compact") == std::string::npos) continue;
       if (const auto& first = compacted.emplace(index.name(), name).first->second; first != name)
@@ -100,10 +103,13 @@ public:
     return std::string{may_have_keys_ ? "set index to the name of a new one" : ""};
   }
 
+  void use_cluster(const client::cluster& cluster) override { descriptions_.use_cluster(cluster); }
+
   void set_resumes(bool resumes) override { resumes_ = resumes; }
 
   result<std::optional<int64_t>> open(const sink_partition& partition) override {
     events_.counts.try_emplace("conflicts");
+    PESSOA_CHECK(check_computed_ids(partition.topic));
     auto& topic = state_of(partition.topic);
     topic.partitions[partition.index].outcomes.clear();
     if (resumes_) topic.index.set_resumes();
@@ -157,6 +163,28 @@ private:
 
   [[nodiscard]] std::string index_for(const std::string& topic) const {
     return fill_name(index_pattern_, {{"topic", lower_case(topic)}});
+  }
+
+  // Versions compare only within a partition. The only member of a key is as unique as the key.
+  result<void> check_computed_ids(const client::topic_info& topic) {
+    const auto computed = key_texts_.find(key_texts_.contains(topic.name) ? topic.name : "");
+    if (computed == key_texts_.end() || topic.partitions.size() <= 1) return {};
+    PESSOA_TRY(const auto described, descriptions_.find(topic.name, false));
+    const auto key = described.records ? described.records->key : std::nullopt;
+    std::vector<std::string> unique{"_key", "key"};
+    if (key && key->size() == 1) {
+      const auto& member = key->front().name;
+      unique.insert(unique.end(),
+                    {"_key." + member, joined("_key.\"", member, '"'), joined("key->>'", member, "'")});
+    }
+    if (std::ranges::contains(unique, computed->second)) return {};
+    return blocked(
+        joined("topic ", topic.name, " has ", topic.partitions.size(), " partitions, and the id ",
+               computed->second, " may be the same in two of them, where an older record could win"),
+        joined(
+            "keep the key as it is; or, if it has a single member, take that one, and describe the key with ",
+            cited(command_for("topic columns", topic.name, "--set FILE")),
+            "; or let a continuous query write a topic with the new key"));
   }
 
   topic_state& state_of(const client::topic_info& topic) {
@@ -225,6 +253,10 @@ private:
             "repeated after a failure or a reset, and otherwise means that another program writes to it");
     if (item.is == item_outcome::kind::dropped || item.is == item_outcome::kind::refused) return {};
     index.set_resumes();
+    if (record.key && !item.id.empty() && item.id != *record.key)
+      return blocked(joined("the document ", pessoa::quoted(*record.key), " was stored under the id ",
+                            pessoa::quoted(item.id), ", where updates and deletions could miss it"),
+                     "delete that document, and keep the ingest pipeline from changing _id");
     if (!record.key || item.index.empty() || item.index == index.target()) return {};
     return blocked(
         "a document for index " + index.name() + " was stored in " + item.index
@@ -236,6 +268,8 @@ private:
   std::string name_, index_pattern_;
   std::vector<std::string> topics_;
   bool stops_, may_have_keys_, resumes_ = false;
+  std::map<std::string, std::string> key_texts_; // see select_effects
+  input_descriptions descriptions_;
   std::map<std::string, topic_state> states_; // by topic id
   sink_events events_;
 };

@@ -6,6 +6,7 @@
 #include "services/connect/connectors/findings.hpp"
 #include "services/connect/connectors/http/http_client.hpp"
 #include "services/connect/connectors/lines.hpp"
+#include "services/connect/runtime/repeating_sink.hpp"
 
 namespace pessoa::connect {
 
@@ -30,7 +31,7 @@ const char* remedy_for(long status) {
   }
 }
 
-class http_sink final : public sink {
+class http_sink final : public sink, public repeating_sink {
 public:
   explicit http_sink(settings& given)
       : client_(given), login_(given), url_(given.text_or_secret("url")), batches_(given.flag("batch")) {
@@ -48,6 +49,8 @@ public:
   [[nodiscard]] batch_limits limits() const override {
     return {batches_ ? size_t{1} << 20 : size_t{16} << 10};
   }
+
+  [[nodiscard]] bool repeats_batches() const override { return batches_; }
 
   check_report check_all(const check_context& /*context*/) override {
     check_report report;

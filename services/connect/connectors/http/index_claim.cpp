@@ -15,6 +15,7 @@ namespace {
 // Earlier releases compare the claim as a whole, so all else stands beside it.
 constexpr const char* claim_member = "pessoa";
 constexpr const char* sink_member = "pessoa_sink";
+constexpr const char* topics_member = "pessoa_topics";
 constexpr const char* no_keys_remedy =
     R"(; if no record needs its key as an id, set select = "*, NULL AS _key")";
 
@@ -99,6 +100,19 @@ result<program::json> index_claim::register_topic(search_index& index, const cli
   return meta;
 }
 
+result<void> index_claim::check_restore(const program::json& meta, const client::topic_info& topic) const {
+  for (const auto& path : {joined('/', claim_member, "/id"), joined('/', topics_member, '/', topic.name)})
+    if (const auto id = text_at(meta, path); id != topic.id && descends_from(topic, id))
+      return blocked("index " + name_ + " has records of topic " + topic.name
+                         + " from before its restore, and may be ahead of it: it stores no offsets",
+                     joined("if the sink has not run since the backup, remove \"", claim_member, "\" and \"",
+                            topics_member,
+                            "\" from the _meta of the index's mapping; otherwise choose a new "
+                            "index, and run ",
+                            reset_command(connector_)));
+  return {};
+}
+
 // Versions of one key compare only within one partition of one topic, and within one index.
 result<void> index_claim::check_keys(const search_index& index, const program::json& meta,
                                      const client::topic_info& topic) {
@@ -117,11 +131,6 @@ result<void> index_claim::check_keys(const search_index& index, const program::j
             + " has documents that the sink has not written, whose versions could keep records with keys out",
         std::string{"choose a new index"} + no_keys_remedy);
   }
-  if (const auto id = text_at(claim, "/id"); id != topic.id && descends_from(topic, id))
-    return blocked("index " + name_ + " has the keys of topic " + topic.name
-                       + " from before its restore, and may be ahead of it: it stores no offsets",
-                   "if the sink has not run since the backup, remove \"pessoa\" from the _meta of the "
-                   "index's mapping; otherwise choose a new index, and run pessoa connect reset");
   if (nlohmann::json(claim) == nlohmann::json(wanted)) return {};
   return blocked("index " + name_ + " has the keys of " + program::print(claim)
                      + ", whose offsets do not compare with those of " + program::print(wanted),
@@ -143,8 +152,12 @@ result<void> index_claim::prepare(const client::topic_info& topic, bool has_keys
   target_ = index->target;
   uuid_ = text_at(index->at("/settings/index"), "/uuid");
   has_pipeline_ = !index->pipelines().empty();
+  PESSOA_CHECK(check_restore(meta, topic));
+  if (!meta[topics_member].is_object()) meta[topics_member] = program::json::object();
+  meta[topics_member][topic.name] = topic.id;
   if (has_keys) {
     PESSOA_CHECK(check_keys(*index, meta, topic));
+    PESSOA_CHECK(client_.remember_deletions(*index));
     meta[claim_member] = claim_of(topic);
   }
   const auto short_ids = text_at(meta, joined('/', sink_member, "/shortIds/", topic.name));
@@ -169,7 +182,8 @@ void index_claim::check(const client::topic_info& topic, bool may_have_keys, che
   const auto meta = register_topic(*index, topic, warnings);
   for (const auto& warning : warnings)
     add_note(report, warning);
-  if (!add_problem(report, meta) || !may_have_keys) return;
+  if (!add_problem(report, meta) || !add_problem(report, check_restore(*meta, topic)) || !may_have_keys)
+    return;
   // A sink that has run without claiming the index has seen no key so far.
   const auto keys = check_keys(*index, *meta, topic);
   const bool is_claimed =

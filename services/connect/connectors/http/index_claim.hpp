@@ -29,6 +29,7 @@ public:
 private:
   result<search_index> find_or_create();
   result<program::json> register_topic(search_index& index, const client::topic_info& topic, notes& warnings);
+  [[nodiscard]] result<void> check_restore(const program::json& meta, const client::topic_info& topic) const;
   result<void> check_keys(const search_index& index, const program::json& meta,
                           const client::topic_info& topic);
   [[nodiscard]] error deleted() const;

@@ -113,14 +113,17 @@ result<program::json> search_client::get(const std::string& path, const std::str
 }
 
 result<http_response> search_client::bulk(std::string_view body) {
-  return send("POST", "/_bulk?filter_path=items.*.status,items.*.error,items.*.result,items.*._index,error",
-              body, "application/x-ndjson");
+  return send(
+      "POST",
+      "/_bulk?filter_path=items.*.status,items.*.error,items.*.result,items.*._index,items.*._id,error", body,
+      "application/x-ndjson");
 }
 
 result<std::optional<search_index>> search_client::find(const std::string& name) {
   constexpr const char* parts =
       "?filter_path=*.mappings._meta,*.mappings._routing,*.aliases,*.data_stream,*.settings.index.uuid,"
-      "*.settings.index.blocks,*.settings.index.verified_before_close,*.settings.index.*_pipeline,error";
+      "*.settings.index.gc_deletes,*.settings.index.blocks,*.settings.index.verified_before_close,*.settings."
+      "index.*_pipeline,error";
   PESSOA_TRY(auto members, get(path_of(name) + parts, "index " + name));
   if (members.is_null()) return std::optional<search_index>{};
   search_index found{name, std::move(members), ""};
@@ -164,6 +167,14 @@ result<void> search_client::store_meta(const search_index& index, const program:
   if (answer.succeeded()) return {};
   return failure("the mapping of index " + index.name + " cannot be changed", answer,
                  "make the index writable");
+}
+
+result<void> search_client::remember_deletions(const search_index& index) {
+  if (!index.at("/settings/index/gc_deletes").is_null()) return {};
+  PESSOA_TRY(const auto answer,
+             send("PUT", path_of(index.target) + "/_settings", R"({"index.gc_deletes":"1h"})"));
+  if (answer.succeeded()) return {};
+  return failure("index.gc_deletes of index " + index.name + " cannot be set", answer, "set it to 1h");
 }
 
 // Reading the cluster's settings and pipelines needs rights that writing does not, so a refusal is no problem.

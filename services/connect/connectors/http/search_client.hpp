@@ -39,6 +39,8 @@ public:
   result<void> create(const std::string& name);
   // Replaces the _meta of the target's mapping. Errors also: denied.
   result<void> store_meta(const search_index& index, const program::json& meta);
+  // A deleted document's version keeps a late write out only for index.gc_deletes, by default a minute. It raises that default.
+  result<void> remember_deletions(const search_index& index);
 
   // Adds the problems of the credentials and the whole cluster. False: no request can be answered.
   bool check(check_report& report);

@@ -31,12 +31,13 @@ std::string snapshot_command(const std::string& connector, const captured_table&
   return command_for("connect snapshot FILE", connector, "--table", table.given);
 }
 
-// Earlier keys may have had another form, and a sink could take their tombstones for those of present rows. So there is no sweep.
+// The worker blocks before the sweep if the earlier keys have another form.
 snapshot_need need_for_refill(std::string_view request) {
   if (request != earlier_rows_request)
     return {.cause = "its topic was created again", .all_rows = true, .lacks_history = true};
   return with_missed_changes({.cause = "its topic has earlier rows",
                               .all_rows = true,
+                              .stale_keys = true,
                               .writes_equal_rows = true,
                               .lacks_history = true});
 }
@@ -94,6 +95,11 @@ void captured_table::add_need(const snapshot_need& more) {
 void captured_table::set_need(snapshot_need left) {
   need = std::move(left);
   is_unsaved = true;
+}
+
+bool captured_table::lacks_label(const std::string& column, std::string_view label) const {
+  const auto labels = enum_labels.find(column);
+  return labels != enum_labels.end() && !labels->second.contains(label);
 }
 
 void captured_table::note_column(const std::string& name) {

@@ -21,7 +21,9 @@ struct captured_table : table_state {
   std::vector<column_facts> columns = {};
   std::map<std::string, std::set<std::string, std::less<>>> enum_labels = {}; // by column
   bool is_undescribed = true;
-  std::optional<pgoutput::lsn> unknown_label_at = {}; // the last commit with a label that is none of these
+  std::set<std::pair<std::string, std::string>> unknown_labels =
+      {};                             // columns with a label that is none of these
+  pgoutput::lsn unknown_label_at = 0; // the last commit with one
 
   [[nodiscard]] std::string quoted_name() const {
     return quote_identifier(description.schema) + '.' + quote_identifier(description.name);
@@ -31,6 +33,7 @@ struct captured_table : table_state {
 
   void add_need(const snapshot_need& more);
   void set_need(snapshot_need left);
+  [[nodiscard]] bool lacks_label(const std::string& column, std::string_view label) const;
   // Records have a column of this name.
   void note_column(const std::string& name);
 };

@@ -70,12 +70,6 @@ void compare_partition(const pgoutput::relation& relation, uint32_t transaction,
 }
 
 // The log says nothing of ALTER TYPE.
-bool has_unknown_label(const captured_table& table, const std::string& column, const pgoutput::cell& given) {
-  const auto labels = table.enum_labels.find(column);
-  return given.is == cell_kind::text && labels != table.enum_labels.end()
-         && !labels->second.contains(given.text);
-}
-
 // The catalogue does not show that a column has been without NOT NULL for a time.
 void note_null(captured_table& table, const std::string& column) {
   if (table.never_null.erase(column) > 0) table.is_unsaved = table.is_undescribed = true;
@@ -225,8 +219,11 @@ result<void> change_decoder::add_change(pgoutput::change& change) {
     return {};
   }
   for (const auto index : enum_cells)
-    if (change.after && has_unknown_label(*table, encoder.column_name(index), (*change.after)[index]))
+    if (change.after && (*change.after)[index].is == cell_kind::text
+        && table->lacks_label(encoder.column_name(index), (*change.after)[index].text)) {
+      table->unknown_labels.emplace(encoder.column_name(index), (*change.after)[index].text);
       table->unknown_label_at = open_.value_or(pgoutput::begin{}).commit;
+    }
   for (const auto index : filled_cells)
     if (change.after && (*change.after)[index].is != cell_kind::text)
       note_null(*table, encoder.column_name(index));

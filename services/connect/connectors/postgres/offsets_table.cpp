@@ -210,7 +210,7 @@ result<std::optional<int64_t>> offsets_table::former_offset(const sink_partition
   for (const auto& origin : partition.topic.origins)
     PESSOA_CHECK(check_later_rows(partition, origin.id));
   const auto stored_for = [&](const std::string& id) { return stored_offset(id, partition.index); };
-  return find_former_offset(partition, stored_for, [&](const std::string& id, int64_t offset) {
+  return find_origin_offset(partition, stored_for, [&](const std::string& id, int64_t offset) {
     return joined("undo the later changes of the table, or accept them; then set next_offset to ", offset,
                   " in the row of ", name_, " for connector ", connector_, ", topic_id ", id,
                   " and partition ", partition.index);

@@ -14,6 +14,7 @@
 #include "services/connect/connectors/postgres/table_pattern.hpp"
 #include "services/connect/connectors/postgres/table_snapshot.hpp"
 #include "services/connect/runtime/describing_source.hpp"
+#include "services/connect/runtime/measuring_source.hpp"
 #include "services/connect/runtime/topic_naming.hpp"
 #include "services/program/values.hpp"
 
@@ -32,7 +33,10 @@ constexpr clock::duration monitor_interval_min = 1s, monitor_interval_max = 30s;
 constexpr int monitor_pause_factor = 100;
 constexpr auto snapshot_poll = 10ms;
 
-class postgres_source final : public source, public describing_source, public topic_naming {
+class postgres_source final : public source,
+                              public describing_source,
+                              public topic_naming,
+                              public measuring_source {
 public:
   explicit postgres_source(settings& given) : of_(given), slot_(of_.scope.name) {}
 
@@ -95,6 +99,18 @@ public:
     return program::join(tables, "\n");
   }
 
+  result<source_gauges> measure(const source_task& /*task*/, const positions& committed) override {
+    const auto stored = committed.find(log_position_key);
+    const auto position = stored == committed.end() ? std::nullopt : capture_position::decode(stored->second);
+    if (!position) return source_gauges{};
+    PESSOA_TRY(auto server, open_for_capture(of_.login, false));
+    PESSOA_TRY(const auto slot, find_slot(server, slot_));
+    if (!slot) return source_gauges{};
+    const auto done = std::min(slot->log_end, std::max(position->at.lsn, slot->confirmed.value_or(0)));
+    return source_gauges{{"lag_bytes", static_cast<int64_t>(slot->log_end - done)},
+                         {"slot_retained_bytes", slot->retained_bytes}};
+  }
+
   result<void> open(const source_task& /*task*/, const positions& committed) override {
     PESSOA_TRY(at_, inspect(committed));
     if (const auto verdict = at_->found.verdict(); !verdict) {
@@ -129,6 +145,7 @@ public:
                                                          : read_first_snapshot(batch, bytes);
       if (!done) failure_ = done.error();
       PESSOA_CHECK(look_for_new_labels());
+      batch.caught_up = batch.caught_up && !has_needs();
     }
     at_->tables.save(batch.positions, of_.scope.describes_tables);
     if (auto now = position_.encode(); now != saved_position_)
@@ -358,13 +375,20 @@ private:
     return {};
   }
 
-  // A label that was unknown at an earlier commit than the last look has been renamed since.
+  // A label that the catalogue lacks after its commit has been renamed since.
   result<void> look_for_new_labels() {
-    bool has_new = false;
+    const auto has_new = [this](const captured_table& table) {
+      return !table.unknown_labels.empty() && table.unknown_label_at >= log_end_;
+    };
+    if (std::ranges::any_of(tables(), has_new)) PESSOA_CHECK(look_at_catalogue());
     for (auto& table : tables())
-      if (const auto commit = std::exchange(table.unknown_label_at, std::nullopt))
-        has_new = has_new || *commit >= log_end_;
-    return has_new ? look_at_catalogue() : result<void>{};
+      for (const auto& [column, label] : std::exchange(table.unknown_labels, {})) {
+        if (!table.lacks_label(column, label) || (table.has_raw_text && !is_utf8(label))) continue;
+        auto need = changed_columns("a label of column " + pessoa::quoted(column) + " was renamed", true);
+        need.lacks_history = std::ranges::contains(table.shape.key, column);
+        table.add_need(need);
+      }
+    return {};
   }
 
   // The log says nothing of most statements that are not INSERT, UPDATE or DELETE.

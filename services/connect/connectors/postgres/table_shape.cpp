@@ -107,19 +107,18 @@ bool was_rewritten(const table_shape& before, const table_shape& now) {
   return before.parts != now.parts && (before.column_versions != now.column_versions || !now.is_listed);
 }
 
-// Whether a change of columns accounts for the new files: ALTER TABLE rewrites all partitions or none.
+// Whether a change of columns accounts for the differences of the parts. One with a new file may also have been unlogged for a
+// time, unless the publication names it.
 bool is_only_migrated(const table_shape& before, const table_shape& now) {
   const auto is_same = [](const auto& a, const auto& b) {
     return shows_the_same(a, b) && a.modifier == b.modifier;
   };
   if (std::ranges::equal(before.stored_columns(), now.stored_columns(), is_same)) return false;
-  std::set<bool> is_rewritten;
-  for (const auto& part : before.parts) {
+  return std::ranges::all_of(before.parts, [&now](const table_shape::part& part) {
     const auto* present = now.find_part(part.id);
-    if (present == nullptr || present->attached_by != part.attached_by) return false;
-    if (part.file != 0) is_rewritten.insert(present->file != part.file);
-  }
-  return is_rewritten.size() < 2;
+    return present != nullptr && present->attached_by == part.attached_by
+           && (present->file == part.file || (now.is_listed && !now.is_partitioned));
+  });
 }
 
 bool has_user_type_in_key(const table_shape& shape) {

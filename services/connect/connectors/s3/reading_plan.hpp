@@ -1,6 +1,7 @@
 // Which objects an S3 source reads, from where, and what their lines become.
 #pragma once
 
+#include "services/connect/connectors/doubt_book.hpp"
 #include "services/connect/connectors/s3/object_reader.hpp"
 
 namespace pessoa::connect {
@@ -17,7 +18,7 @@ public:
   virtual bool has_unread(const s3_object& object, source_batch& batch) = 0;
   virtual void saw_description(const std::string& /*key*/) {} // of a topic.json, for every task
   virtual void listing_ended(source_batch& /*batch*/) {}
-  // None: it waits for an object that has failed. Then, and after an error, it is left until the next listing.
+  // None: it waits for an object that has failed, or for a person. Then, and after an error, it is left until the next listing.
   virtual result<std::optional<object_place>> begin(const s3_object& object, source_batch& batch) = 0;
   // For each line, before convert(). False: it is only compared with an earlier version of the object.
   virtual bool takes(const source_record& /*line*/) { return true; }
@@ -25,6 +26,8 @@ public:
   virtual bool must_restart(const s3_object& /*object*/, bool /*finished*/, source_batch& /*batch*/) {
     return false;
   }
+  // It was deleted or replaced before its end was read.
+  virtual void vanished(const s3_object& /*object*/, source_batch& /*batch*/) {}
   virtual void convert(source_record& line) = 0;
   virtual void advance(const object_reader& reader, bool finished, source_batch& batch) = 0;
   [[nodiscard]] virtual size_t line_bytes_max() const { return default_line_bytes_max; }
@@ -38,6 +41,7 @@ protected:
 };
 
 // Follows the chains of an S3 sink. `topic_pattern` may have {topic}.
-std::unique_ptr<reading_plan> make_restore_plan(s3_bucket& client, std::string topic_pattern);
+std::unique_ptr<reading_plan> make_restore_plan(s3_bucket& client, doubt_book& doubts,
+                                                std::string topic_pattern);
 
 } // namespace pessoa::connect

@@ -44,8 +44,8 @@ std::map<std::string, std::string> restorable(std::map<std::string, std::string>
 
 class restore_plan final : public reading_plan {
 public:
-  restore_plan(s3_bucket& client, std::string topic_pattern)
-      : client_(client), topic_pattern_(std::move(topic_pattern)) {}
+  restore_plan(s3_bucket& client, doubt_book& doubts, std::string topic_pattern)
+      : client_(client), doubts_(doubts), topic_pattern_(std::move(topic_pattern)) {}
 
   [[nodiscard]] size_t line_bytes_max() const override { return restored_line_bytes_max; }
 
@@ -82,9 +82,11 @@ public:
     for (const auto& entry : stored)
       if (const auto at = parse_place(entry.second);
           (at.taken > 0 || at.from == at.first) && !unfinished_.contains(entry.first))
-        batch.warnings.push_back(joined("the object for offset ", at.from, " in ",
-                                        client_.name_of(entry.first.substr(entry.first.find('/') + 1)),
-                                        " was deleted before its end was read"));
+        doubts_.holds(entry.first, std::to_string(at.from),
+                      blocked(joined("the object for offset ", at.from, " in ",
+                                     client_.name_of(entry.first.substr(entry.first.find('/') + 1)),
+                                     " was deleted before its end was read"),
+                              "put it back"));
     if (std::exchange(foreign_objects_, 0) > named_objects_max)
       batch.warnings.emplace_back("further objects are not objects of a sink, and are not restored");
     unfinished_.clear();
@@ -129,6 +131,7 @@ public:
   void advance(const object_reader& reader, bool finished, source_batch& batch) override {
     const auto link = link_of(reader.object().key).value_or(chain_link{});
     const auto first = position_of(link).value_or(place{}).first;
+    doubts_.release(link.position_key());
     store_place(link, finished ? place{next_, 0, first} : place{link.from, reader.taken(), first}, batch);
   }
 
@@ -183,6 +186,7 @@ private:
   }
 
   s3_bucket& client_;
+  doubt_book& doubts_;
   size_t foreign_objects_ = 0; // in this listing
   std::string topic_pattern_;
   std::set<std::string> described_;                 // the keys of all topic.json
@@ -195,8 +199,9 @@ private:
 
 } // namespace
 
-std::unique_ptr<reading_plan> make_restore_plan(s3_bucket& client, std::string topic_pattern) {
-  return std::make_unique<restore_plan>(client, std::move(topic_pattern));
+std::unique_ptr<reading_plan> make_restore_plan(s3_bucket& client, doubt_book& doubts,
+                                                std::string topic_pattern) {
+  return std::make_unique<restore_plan>(client, doubts, std::move(topic_pattern));
 }
 
 } // namespace pessoa::connect

@@ -154,12 +154,11 @@ struct sink_partition {
 };
 
 // For a sink that stores offsets by topic id, and has none for the present one: the offset under a former id, if the topic was
-// restored. The error is `blocked` if the destination has records that the restore lacks; `remedy` gets the id and the highest
-// offset that would fit.
-result<std::optional<int64_t>> find_former_offset(
-    const sink_partition& partition,
-    const std::function<result<std::optional<int64_t>>(const std::string& topic_id)>& stored_for,
-    const std::function<std::string(const std::string& topic_id, int64_t offset)>& remedy);
+// restored. `stored` has all offsets of the destination for this topic's name and this partition, by id. The error is `blocked`
+// if the destination has records that the restore lacks; `remedy` gets the id and the highest offset that would fit.
+result<std::optional<int64_t>>
+find_former_offset(const sink_partition& partition, const std::map<std::string, int64_t>& stored,
+                   const std::function<std::string(const std::string& topic_id, int64_t offset)>& remedy);
 
 // The offsets [from, next) of a partition. `from` is the previous batch's `next`; there may be no records.
 struct sink_batch {

@@ -1,0 +1,77 @@
+#include "services/types/json_parts.hpp"
+
+#include "schema/base/json_io.hpp"
+
+#include <nlohmann/json.hpp>
+#include <simdjson.h>
+
+namespace pessoa::types {
+
+namespace {
+
+bool is_json_separator(char c) {
+  return c == ' ' || c == '\t' || c == '\r' || c == '\n' || c == ',' || c == ':';
+}
+
+// Removes the next name or value from the front of `rest`, with the separators before it. Empty at a closing bracket.
+std::string_view take_json_value(std::string_view& rest) {
+  while (!rest.empty() && is_json_separator(rest.front()))
+    rest.remove_prefix(1);
+  size_t end = 0;
+  for (size_t depth = 0; end < rest.size(); ++end) {
+    char c = rest[end];
+    bool closes = c == '}' || c == ']';
+    if (depth == 0 && (closes || is_json_separator(c))) break;
+    if (c == '{' || c == '[') ++depth;
+    if (closes) --depth;
+    if (c != '"') continue;
+    for (++end; rest[end] != '"'; ++end)
+      if (rest[end] == '\\') ++end;
+  }
+  auto value = rest.substr(0, end);
+  rest.remove_prefix(end);
+  return value;
+}
+
+// simdjson declines long integers, and its buffers never shrink.
+simdjson::dom::parser& short_text_parser() {
+  constexpr size_t bytes_max = 256 << 10;
+  thread_local simdjson::dom::parser parser{bytes_max};
+  return parser;
+}
+
+} // namespace
+
+bool is_json(std::string_view text) {
+  return (!text.empty() && short_text_parser().parse(text.data(), text.size()).error() == simdjson::SUCCESS)
+         || json_io::is_valid(text);
+}
+
+std::vector<json_member> json_members(std::string_view object) {
+  constexpr size_t usual_count = 16;
+  std::vector<json_member> members;
+  members.reserve(usual_count);
+  object.remove_prefix(1);
+  for (auto name = take_json_value(object); !name.empty(); name = take_json_value(object))
+    members.push_back({json_text(name), take_json_value(object)});
+  return members;
+}
+
+std::vector<std::string_view> json_elements(std::string_view array) {
+  std::vector<std::string_view> elements;
+  array.remove_prefix(1);
+  for (auto value = take_json_value(array); !value.empty(); value = take_json_value(array))
+    elements.push_back(value);
+  return elements;
+}
+
+std::string json_text(std::string_view value) {
+  if (!value.starts_with('"')) return std::string{value};
+  if (value.find('\\') == std::string_view::npos) return std::string{value.substr(1, value.size() - 2)};
+  if (std::string_view text;
+      short_text_parser().parse(value.data(), value.size()).get(text) == simdjson::SUCCESS)
+    return std::string{text};
+  return std::move(json_io::parse<nlohmann::json>(value).get_ref<std::string&>());
+}
+
+} // namespace pessoa::types
