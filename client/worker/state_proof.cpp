@@ -35,7 +35,7 @@ void note_state_writes(std::string& metadata, const std::vector<state_write>& wr
   for (const auto& [id, receipt] : writes | std::views::take(noted_writes_max))
     text += joined(text.empty() ? "" : ",", id.substr(0, noted_id_characters), ':', receipt.offset, ':',
                    receipt.epoch, ':', receipt.timestamp_ms);
-  if (!text.empty()) append_offset_note(metadata, state_writes_label, text);
+  append_offset_note(metadata, state_writes_label, text.empty() ? "-" : text);
 }
 
 bool has_state_writes(std::string_view metadata) {

@@ -15,7 +15,7 @@ struct state_write {
   write_receipt receipt;
 };
 
-// All are of partitions with the number of the task.
+// All are of partitions with the number of the task. Without any, the note only says that other tasks have state.
 void note_state_writes(std::string& metadata, const std::vector<state_write>& writes);
 [[nodiscard]] bool has_state_writes(std::string_view metadata);
 

@@ -150,7 +150,10 @@ public:
     options_.memory_bytes = memory_bytes;
     std::ranges::move(lake_.take_warnings(), std::back_inserter(events_.warnings));
     PESSOA_CHECK(load_parquet());
-    return with_checked_metadata(topic.name, [&] { return open_table(topic); });
+    PESSOA_TRY(const auto stored, cluster_->topic(topic.name));
+    PESSOA_CHECK(with_checked_metadata(topic.name, [&] { return open_table(topic); }));
+    open_.at(topic.name).has_envelope = client::is_compacted(topic) && !client::is_compacted(stored);
+    return {};
   }
   void close_topic(const std::string& topic) override { open_.erase(topic); }
 
@@ -201,7 +204,8 @@ public:
     const auto skipped_to = std::exchange(to->skipped_to, {});
     return change(topic, [&](table_writer& writer) -> result<void> {
       if (const auto present = cluster_->topic(topic)) {
-        PESSOA_CHECK(check_kind(writer.target(), *present));
+        // With an envelope, the topic is a table whatever its policy is.
+        if (!to->has_envelope) PESSOA_CHECK(check_kind(writer.target(), *present));
         follow_erasure_bound(writer, *present);
       }
       for (const auto& [index, skipped] : skipped_to)
@@ -282,6 +286,7 @@ private:
     std::optional<error> failure = {};         // of a call for another topic's sake
     // The ends of gaps that no batch has followed yet, by partition.
     std::map<int32_t, std::pair<connect::sink_partition, int64_t>> skipped_to = {};
+    bool has_envelope = false; // and is a table only by that: see connect::input_form
   };
 
   [[nodiscard]] bool is_keyed(const client::topic_info& topic) const { return selected_.is_table(topic); }

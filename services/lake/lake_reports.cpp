@@ -106,7 +106,11 @@ result<bool> verify_table(program::console& term, const client::cluster& cluster
                           const connect::definition& of, const std::string& name, size_t memory_bytes,
                           json* reports) {
   if (connect::is_topic_pattern(name)) return connect::missing_input(name);
-  PESSOA_TRY(const auto topic, cluster.topic(name));
+  PESSOA_TRY(auto topic, cluster.topic(name));
+  if (of.conversion) {
+    PESSOA_TRY(const auto form, of.conversion->open_input(topic));
+    form.apply_to(topic);
+  }
   const auto destination = of.make_sink();
   PESSOA_TRY(const auto found, lake_of(*destination).table_of(table_name_of(name)));
   PESSOA_TRY(const bool exists, found->open(name));

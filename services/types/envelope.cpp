@@ -34,10 +34,12 @@ namespace {
 
 constexpr int64_t nanos_per_second = 1'000'000'000, seconds_in_a_day = 86'400;
 constexpr int schema_depth_max = 32;
+constexpr int32_t usual_digits_max = 38; // of a decimal in Iceberg
 constexpr std::string_view schema_start = R"({"schema":)";
-// In place of a large value that the database's log lacks: as text, and as bytes.
+// In place of a large value that the database's log lacks: as text, as bytes, and as an array of numbers.
 constexpr std::string_view placeholders[] = {R"("__debezium_unavailable_value")",
-                                             R"("X19kZWJleml1bV91bmF2YWlsYWJsZV92YWx1ZQ==")"};
+                                             R"("X19kZWJleml1bV91bmF2YWlsYWJsZV92YWx1ZQ==")",
+                                             "[95,95,100,101,98,101,122,105,117,109,95,117,110,"};
 
 using connect_kind = connect_type::kind;
 
@@ -160,7 +162,10 @@ std::optional<std::string> scalar_json(const connect_type& type, std::string_vie
   }
   if (type.is == connect_kind::json) {
     auto text = json_text(value);
-    return is_json(text) ? std::optional{std::move(text)} : std::nullopt;
+    if (!is_json(text)) return std::nullopt;
+    // Valid JSON has line breaks only between its tokens.
+    std::erase_if(text, [](char c) { return c == '\n' || c == '\r'; });
+    return text;
   }
   const auto count = whole_number_in(value);
   return (count ? moment_text(type, *count) : std::nullopt).transform([](const std::string& text) {
@@ -170,7 +175,9 @@ std::optional<std::string> scalar_json(const connect_type& type, std::string_vie
 
 result<void> append_rewritten(std::string& out, const connect_type* type, std::string_view value,
                               std::string_view name) {
-  if (std::ranges::contains(placeholders, value))
+  const bool has_columns =
+      type != nullptr && (type->is == connect_kind::plain || type->is == connect_kind::record);
+  if (!has_columns && std::ranges::any_of(placeholders, [value](auto each) { return value.contains(each); }))
     return {ec::invalid_record, joined("the database's log lacks the value of its column ",
                                        pessoa::quoted(name), "; in PostgreSQL, set REPLICA IDENTITY FULL")};
   if (type == nullptr || value == "null") {
@@ -182,7 +189,7 @@ result<void> append_rewritten(std::string& out, const connect_type* type, std::s
       PESSOA_CHECK(append_rewritten(out, type->find(""), each, name));
     }
     out += ']';
-  } else if (type->is == connect_kind::plain || type->is == connect_kind::record) {
+  } else if (has_columns) {
     if (!value.starts_with('{'))
       return {ec::invalid_record, joined("its ", pessoa::quoted(name), " is no object")};
     out += '{';
@@ -209,7 +216,15 @@ std::vector<json_member> schema_in(std::string_view part) {
 
 data_type describe_field(const std::vector<json_member>& field) {
   switch (const auto rewritten = read_connect_type(field, 0); rewritten.is) {
-  case connect_kind::decimal:
+  case connect_kind::decimal: {
+    const auto parameters = members_if_object(text_of_member(field, "parameters"));
+    const auto digits = whole_number_in(json_text(text_of_member(parameters, "connect.decimal.precision")));
+    if (!digits || *digits > usual_digits_max || rewritten.unit < 0 || rewritten.unit > *digits)
+      return {.kind = data_kind::decimal};
+    return {.kind = data_kind::decimal,
+            .precision = usual_digits_max,
+            .scale = static_cast<int32_t>(rewritten.unit)};
+  }
   case connect_kind::scaled_decimal:
     return {.kind = data_kind::decimal};
   case connect_kind::date:
@@ -290,7 +305,18 @@ envelope_reader::envelope_reader(envelope_reader&&) noexcept = default;
 envelope_reader& envelope_reader::operator=(envelope_reader&&) noexcept = default;
 envelope_reader::~envelope_reader() = default;
 
-result<std::optional<std::string_view>> envelope_reader::row_of(std::string_view value) {
+// Partitions and compaction go by a key's bytes, so a row's events would lose their order, and its deletion its effect.
+result<void> envelope_reader::check_key_schema(std::string_view key) {
+  const auto schema = key.starts_with(schema_start) ? key.substr(0, key.rfind(R"(},"payload":)")) : "";
+  if (!key_schema_) key_schema_ = schema;
+  if (key_schema_ == schema) return {};
+  return {ec::invalid_record,
+          "its key has another schema than others of the topic, as after a change of the primary key, so "
+          "a row can have two keys; delete the topic, and let Debezium take a new snapshot"};
+}
+
+result<std::optional<std::string_view>> envelope_reader::row_of(std::optional<std::string_view> key,
+                                                                std::string_view value) {
   using row = std::optional<std::string_view>;
   if (value.starts_with('\0'))
     return error{ec::invalid_record, "its value begins with a schema id, so the reader must decode it"};
@@ -299,6 +325,10 @@ result<std::optional<std::string_view>> envelope_reader::row_of(std::string_view
   const auto event = members_if_object(opened.payload);
   const auto operation = json_text(text_of_member(event, "op"));
   const auto after = text_of_member(event, "after");
+  if (!key && (operation == "u" || operation == "d"))
+    return error{ec::invalid_record, "it changes a row, and has no key; give the table a primary key, or set "
+                                     "Debezium's message.key.columns"};
+  if (key) PESSOA_CHECK(check_key_schema(*key));
   if (operation == "d") return row{};
   if (operation == "t")
     return error{ec::invalid_record, "its table was truncated, and the topic keeps the rows; delete the "

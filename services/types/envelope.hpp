@@ -13,7 +13,7 @@
 
 namespace pessoa::types {
 
-// The row's columns and key, as the schemas in a change event give them. It has no columns if there are none. Numbers have no
+// The row's columns and key, as the schemas in a change event give them. It has no columns if there are none. Numbers have wide
 // limits, and further columns are allowed, so that it outlasts the usual changes of a table.
 record_description describe_change_event(std::string_view key, std::string_view value);
 
@@ -25,13 +25,16 @@ public:
   envelope_reader& operator=(envelope_reader&&) noexcept;
   ~envelope_reader();
 
-  // The row after the change. None: it was deleted.
-  result<std::optional<std::string_view>> row_of(std::string_view value);
+  // The row after the change. None: it was deleted. All events that it gets must be of one topic.
+  result<std::optional<std::string_view>> row_of(std::optional<std::string_view> key, std::string_view value);
   // The key without its schema. Other bytes stay as they are.
   result<std::string_view> key_of(std::string_view key);
 
 private:
+  result<void> check_key_schema(std::string_view key);
+
   class part;
+  std::optional<std::string> key_schema_; // of the first key
   std::unique_ptr<part> key_, value_;
 };
 

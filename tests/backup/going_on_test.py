@@ -60,7 +60,7 @@ class Applications(BackupWorld):
         self.back_up()
         self.restore_elsewhere("--topic", "clicks", "--topic", "totals")
         for _ in range(2):
-            self.fails(2, "were restored without its state", "streams", "run", *TALLY)
+            self.fails(1, "were restored without its state", "streams", "run", *TALLY)
         self.ok("restore", self.directory, "--topic", "tally.*")
         self.click(1)
         self.worker(*TALLY)

@@ -97,15 +97,33 @@ class Debezium(CaptureWorld):
         self.assertEqual(self.select('SELECT * FROM "db.orders"'),
                          [{"id": 1, **{name[12:]: pair[1] for name, pair in cases.items()}, "days": ["1970-01-01", None]}])
 
-    def test_a_row_keeps_its_identity_when_its_schema_changes_or_is_left_out(self):
-        self.put_records("db.orders", event("c", 1, {"land": "PT"}), event("u", 1, {"land": "BR"}, key={**ID, "type": "int64"}),
-                         event("c", 2, {"land": "PT"}), ('{"id":2}', '{"before":null,"after":{"id":2,"land":"AO"},"op":"u"}'))
-        self.assertEqual(self.select('SELECT _key.id AS id, land FROM "db.orders" ORDER BY 1'),
-                         [{"id": 1, "land": "BR"}, {"id": 2, "land": "AO"}])
+    def test_events_without_schemas_are_rows_too(self):
+        self.put_records("db.orders", *(('{"id":2}', json.dumps({"after": {"id": 2, "land": land}, "op": "u"})) for land in ("PT", "AO")))
+        self.assertEqual(self.select('SELECT _key.id AS id, land FROM "db.orders"'), [{"id": 2, "land": "AO"}])
+
+    def test_a_key_with_another_schema_is_refused(self):
+        self.put_records("db.orders", event("c", 1, {"v": 0}), event("d", 1, key={**ID, "type": "int64"}))
+        self.fails(1, "its key has another schema", "sql", 'SELECT count(*) FROM "db.orders"')
+        self.is_blocked(self.sink(topics=["db.orders"]), "offset 1: its key has another schema")
+
+    def test_a_copy_has_plain_keys_and_follows_deletions(self):
+        self.put_records("db.orders", event("c", 1, {"land": "PT"}), event("c", 2, {"land": "BR"}), event("d", 1))
+        for name, source in {"rows": '"db.orders"', "versions": 'changes("db.orders")'}.items():
+            self.spawn([BINARY, "sql", f"INSERT INTO {name} SELECT * FROM {source}", "--state-dir", self.path(name)])
+        self.assertEqual([json.loads(value)["id"] for _, value in self.read("versions", 2)], [1, 2])
+        self.read("rows", 1)
+        self.assertEqual(self.select("SELECT _key.id AS id, land FROM rows"), [{"id": 2, "land": "BR"}])
+
+    def test_the_lake_has_the_rows_of_a_topic_that_is_not_compacted(self):
+        self.put_records("db.orders", event("c", 1, {"land": "PT"}), event("c", 2, {"land": "BR"}), event("d", 1))
+        self.ok("topic", "columns", "db.orders", "--envelope", "debezium")
+        self.ok("lake", "run", "db.orders", "--to", self.path("lake"), "-e")
+        self.assertRegex(self.ok("lake", "verify", "db.orders", "--to", self.path("lake")).out.decode(), r"\b1 rows? equal")
 
     def test_events_that_give_no_row_are_bad_records(self):
         for record, reason in ((event("t", 1), "was truncated"), ((event("c", 1)[0], '{"id":1}'), "no change event of Debezium"),
                                (event("u", 1, {"land": "__debezium_unavailable_value"}), "lacks the value of its column .land."),
+                               (event("u", 1, {"tags": ["__debezium_unavailable_value"]}), "lacks the value of its column .tags."),
                                (event("u", 1, {"amount": "1,5"}), "does not fit the type")):
             self.put_records("db.orders", record)
             self.fails(1, reason, "sql", 'SELECT count(*) FROM "db.orders"')

@@ -1,6 +1,7 @@
 """A source that is in doubt blocks until a person decides, and a blocked one shows its lag."""
 import gzip
 import os
+import subprocess
 import time
 import unittest
 from pathlib import Path
@@ -81,6 +82,16 @@ class Files(Lags):
         os.unlink(self.path("app.log.2.gz"))
         self.catch_up(self.source())
         self.assertEqual(self.values("logs"), ["first"])
+
+    def test_rotated_files_that_expire_and_dated_ones_that_are_compressed_are_no_doubt(self):
+        dated = [Path(self.path(f"day-{day}.log")) for day in range(4)]
+        for day in range(4):
+            append(self.log, [f"line {day}"])
+            append(dated[day], [f"day {day}"])
+            self.catch_up(self.source(paths=["app.log*", "day-*"]))
+            self.log.replace(self.path("app.log.1"))
+            subprocess.run(["gzip", dated[day]], check=True)
+        self.assertEqual(len(self.values("logs")), 8)
 
     def test_a_compressed_file_of_no_log_is_a_doubt(self):
         Path(self.path("dump.gz")).write_bytes(gzip.compress(text(["line"])))

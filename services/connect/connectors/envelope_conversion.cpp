@@ -7,19 +7,28 @@ namespace pessoa::connect {
 
 namespace {
 
+struct enveloped_topic {
+  std::string id;
+  types::envelope_reader reader;
+};
+
 class envelope_conversion final : public record_conversion {
 public:
   envelope_conversion(client::cluster cluster, std::shared_ptr<record_conversion> schemas)
       : cluster_(std::move(cluster)), schemas_(std::move(schemas)) {}
 
   result<input_form> open_input(const client::topic_info& topic) override {
-    topics_.erase(topic.name);
+    bool has_envelope = false;
     if (topic.columns_digest != 0) {
       PESSOA_TRY(const auto found,
                  schemas::find_topic_columns(cluster_, topic.name, nullptr, [](const std::string&) {}));
-      if (found && found->description.has_envelope) topics_.insert(topic.name);
+      has_envelope = found && found->description.has_envelope;
     }
-    const bool has_envelope = topics_.contains(topic.name);
+    // A task that opens again must meet the same bad key.
+    if (const auto known = topics_.find(topic.name);
+        known != topics_.end() && (!has_envelope || known->second.id != topic.id))
+      topics_.erase(known);
+    if (has_envelope) topics_[topic.name].id = topic.id;
     return input_form{.is_converted = schemas_ || has_envelope, .is_table = has_envelope};
   }
 
@@ -30,13 +39,15 @@ public:
     } else {
       out = {std::optional<std::string>{record.key}, std::optional<std::string>{record.value}};
     }
-    if (!topics_.contains(record.topic)) return out;
+    const auto topic = topics_.find(record.topic);
+    if (topic == topics_.end()) return out;
+    auto& reader = topic->second.reader;
     key_and_value row;
     if (out.key) {
-      PESSOA_TRY(row.key, reader_.key_of(*out.key));
+      PESSOA_TRY(row.key, reader.key_of(*out.key));
     }
     if (out.value) {
-      PESSOA_TRY(row.value, reader_.row_of(*out.value));
+      PESSOA_TRY(row.value, reader.row_of(record.key, *out.value));
     }
     return row;
   }
@@ -60,8 +71,7 @@ public:
 private:
   client::cluster cluster_;
   std::shared_ptr<record_conversion> schemas_; // may be null
-  std::set<std::string, std::less<>> topics_;  // with an envelope
-  types::envelope_reader reader_;
+  std::map<std::string, enveloped_topic, std::less<>> topics_;
 };
 
 } // namespace

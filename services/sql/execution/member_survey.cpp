@@ -35,8 +35,7 @@ member_survey::contents member_survey::classify(const client::received& record) 
     out[column] = static_cast<char>(out[column] | bits_of(cell));
   };
   try {
-    if (!record.value) return out;
-    reader_.read_unchanged(record, row_);
+    if (!record.value || !reader_.read_unchanged(record, row_)) return out;
   } catch (const data_error&) {
     return out;
   }
@@ -68,7 +67,7 @@ void member_survey::count(const contents& cells) {
 void member_survey::add(const client::received& record) {
   if (!source_.is_table) return count(classify(record));
   if (!record.key) return;
-  const auto [at, is_new] = rows_.try_emplace(std::hash<std::string_view>{}(reader_.row_key(record)));
+  const auto [at, is_new] = rows_.try_emplace(std::hash<std::string_view>{}(*record.key));
   auto& held = at->second;
   if (!is_new && held.partition != record.partition
       && std::pair{record.timestamp_ms, record.partition} < std::pair{held.timestamp_ms, held.partition})

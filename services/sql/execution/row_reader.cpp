@@ -156,13 +156,6 @@ row_reader::row_reader(const plan& of, size_t source, part_decoder decode, conte
   }
 }
 
-// A key's schema changes with the type of its column.
-std::string_view row_reader::row_key(const client::received& record) {
-  const auto stored = record.key.value_or("");
-  const auto plain = envelope_ ? envelope_->key_of(stored) : stored;
-  return plain ? *plain : stored;
-}
-
 bool row_reader::read_columns(const client::received& record, source_row& out, bool wants_all_parts) {
   out.origin = {record.partition, record.offset};
   out.columns.clear();
@@ -171,7 +164,7 @@ bool row_reader::read_columns(const client::received& record, source_row& out, b
   if (decode_ && uses_key_ && parts.key) parts.key = decode_(true, *parts.key);
   if (decode_ && uses_value_) parts.value = decode_(false, *parts.value);
   if (envelope_) {
-    parts.value = unwrapped(envelope_->row_of(*parts.value));
+    parts.value = unwrapped(envelope_->row_of(record.key, *parts.value));
     if (!parts.value) return false;
     if (parts.key && parts.key == parts.stored_key)
       parts.key = parts.stored_key = unwrapped(envelope_->key_of(*parts.key));

@@ -48,10 +48,10 @@ public:
 
   // False if the row fails the source's filter, or its envelope deletes it. Throws data_error. Requires: the record has a value.
   bool read(const client::received& record, source_row& out);
-  // Only the columns, as the record and the defaults have them. Throws and requires the same.
-  void read_unchanged(const client::received& record, source_row& out) { read_columns(record, out, true); }
-  // The record's key, as it identifies a row. Valid until the next call or read. Requires: it has one.
-  std::string_view row_key(const client::received& record);
+  // Only the columns, as the record and the defaults have them. False if its envelope deletes the row. Throws and requires the same.
+  bool read_unchanged(const client::received& record, source_row& out) {
+    return read_columns(record, out, true);
+  }
   // After that: see part_values.
   void for_each_further_row(const std::function<void(values&)>& visit) { parts_.for_each_further_row(visit); }
   // The members that others may find in the records' values beforehand. Null if they cannot.

@@ -16,8 +16,7 @@ void row_table::apply(const client::received& record) {
   if (!record.key)
     return on_bad_record_(source_.topic, {record.partition, record.offset},
                           "it has no key, which a table's row needs");
-  const auto at =
-      entries_.try_emplace(std::string{reader_.row_key(record)}, entry{.indexed = index_.end()}).first;
+  const auto at = entries_.try_emplace(std::string{*record.key}, entry{.indexed = index_.end()}).first;
   auto& held = at->second;
   held.places.add(record.partition, record.value.has_value());
   if (held.places.is_split())

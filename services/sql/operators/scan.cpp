@@ -65,9 +65,8 @@ void scan_operator::add_to_table(const client::received& record) {
   if (!record.key)
     return fail({record.partition, record.offset}, "it has no key, which a table's row needs", 1);
   if (!state_.planned.ends) return add_to_view(record);
-  const auto key = reader_.row_key(record);
-  const auto [slot, is_new] = rows_.insert(key);
-  if (is_new) memory_.grow(rows_.bytes_for(key));
+  const auto [slot, is_new] = rows_.insert(*record.key);
+  if (is_new) memory_.grow(rows_.bytes_for(*record.key));
   if (const auto former = replace(rows_[slot], record))
     memory_.resize(heap_bytes(former->bytes), heap_bytes(rows_[slot].latest.bytes));
 }
@@ -87,7 +86,7 @@ std::optional<scan_operator::version> scan_operator::replace(table_row& stored,
 }
 
 void scan_operator::add_to_view(const client::received& record) {
-  const std::string_view key = key_ = reader_.row_key(record);
+  const auto key = record.key.value_or("");
   const auto stored = live_rows_.find(key);
   auto present = stored ? table_row::decode(*stored) : table_row{};
   const auto former = replace(present, record);

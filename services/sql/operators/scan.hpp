@@ -61,7 +61,7 @@ private:
   state_table absent_{state_.tables, memory_};    // keys that a view has left without a row in this step
   std::vector<size_t> columns_;                   // of the plan's slots
   source_row scratch_;
-  std::string buffer_, key_;
+  std::string buffer_;
   uint64_t tombstones_ = 0;
 };
 

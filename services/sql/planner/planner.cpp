@@ -47,8 +47,11 @@ std::string name_tree_construct(const syntax& node) {
 bool needs_tree(const statement& of, const plan_options& options) {
   if (of.select.empty() || of.target == "") return false; // a condition, or the select of a connector
   if (options.now_micros || options.is_view || has_nested_form(of)) return true;
-  return !of.sources.empty() && plan_source(of.sources.front(), options).is_table
-         && (of.sources.size() > 1 || is_grouped(of));
+  if (of.sources.empty()) return false;
+  // A plain copy would keep the bytes of the keys, with their schema.
+  const auto first = plan_source(of.sources.front(), options);
+  const bool has_envelope = first.description && first.description->has_envelope;
+  return first.is_table && (of.sources.size() > 1 || is_grouped(of) || has_envelope);
 }
 
 void check_continuous(const statement& of) {

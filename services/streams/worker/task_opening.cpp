@@ -116,7 +116,8 @@ routine<void> task_runner::check_changelogs(session& at, const std::vector<clien
                                            "--partition", partition_, "--to", input.offset))));
     }
   }
-  at.writer.prove_changelogs(ids);
+  if (std::ranges::any_of(worker_.of->stages, [](const stage& each) { return !each.stores.empty(); }))
+    at.writer.prove_changelogs(ids);
   co_return result<void>{};
 }
 

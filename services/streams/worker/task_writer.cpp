@@ -40,6 +40,7 @@ result<size_t> task_writer::append(const commit_batch& batch, size_t from,
 }
 
 void task_writer::prove_changelogs(const std::vector<std::string>& ids) {
+  notes_writes_ = true;
   for (size_t store = 0; store < ids.size(); ++store)
     last_writes_.push_back({ids[store], receipt(store)});
 }
@@ -64,7 +65,7 @@ routine<std::vector<int64_t>> task_writer::commit(const commit_batch& batch,
   for (size_t store = 0; store < last_writes_.size(); ++store)
     if (receipt(store).offset >= 0) last_writes_[store].receipt = receipt(store);
   for (auto& position : offsets.positions)
-    client::note_state_writes(position.metadata, last_writes_);
+    if (notes_writes_) client::note_state_writes(position.metadata, last_writes_);
   PESSOA_AWAIT_CHECK(writer_.commit(offsets));
   std::vector<int64_t> ends;
   ends.reserve(receipts_->size());

@@ -41,7 +41,7 @@ private:
   std::shared_ptr<std::vector<client::write_receipt>>
       receipts_;                                 // the client's loop fills them before it commits
   std::vector<client::state_write> last_writes_; // by store
-  bool error_names_record_ = false;
+  bool notes_writes_ = false, error_names_record_ = false;
 };
 
 } // namespace pessoa::streams

@@ -50,7 +50,7 @@ int show_columns(program::console& term, const columns_options& o, const client:
   return program::exit_ok;
 }
 
-// By its newest event. Tombstones and the markers of transactions may follow that.
+// By its newest event, with a key if there is one. Tombstones and the markers of transactions may follow that.
 client::result<types::record_description> describe_events(const client::cluster& cluster,
                                                           const std::string& topic) {
   constexpr int64_t last_offsets = 100;
@@ -65,7 +65,11 @@ client::result<types::record_description> describe_events(const client::cluster&
   PESSOA_CHECK(scan.add(ranges));
   std::optional<client::record> newest;
   PESSOA_CHECK(scan.for_each([&newest](const client::received& record) -> client::result<void> {
-    if (record.value && (!newest || record.timestamp_ms >= newest->timestamp_ms)) newest = record.to_record();
+    if (record.value
+        && (!newest
+            || std::pair{record.key.has_value(), record.timestamp_ms}
+                   >= std::pair{newest->key.has_value(), newest->timestamp_ms.value_or(0)}))
+      newest = record.to_record();
     return {};
   }));
   const auto event = newest.value_or(client::record{});

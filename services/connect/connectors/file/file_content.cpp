@@ -163,9 +163,10 @@ result<std::string> file_content::raw_signature() const {
 
 // The kernel refuses a read lease while there is a writer. One that opens the file meanwhile causes a signal, which would end
 // this process if it were the usual one.
-bool file_content::is_open_for_writing() const {
+std::optional<bool> file_content::is_open_for_writing() const {
   ::fcntl(descriptor_, F_SETSIG, SIGURG);
-  if (::fcntl(descriptor_, F_SETLEASE, F_RDLCK) != 0) return errno == EAGAIN;
+  if (::fcntl(descriptor_, F_SETLEASE, F_RDLCK) != 0)
+    return errno == EAGAIN ? std::optional{true} : std::nullopt;
   ::fcntl(descriptor_, F_SETLEASE, F_UNLCK);
   return false;
 }

@@ -57,8 +57,8 @@ public:
   [[nodiscard]] std::string current_path() const;
   // A checksum of the size, and the first and last KiB, as they are stored. A compression ends with a checksum of its content.
   [[nodiscard]] result<std::string> raw_signature() const;
-  // False also if the system does not tell, as for another user's file.
-  [[nodiscard]] bool is_open_for_writing() const;
+  // None if the system does not tell, as for another user's file.
+  [[nodiscard]] std::optional<bool> is_open_for_writing() const;
   // Frees the memory of decompression.
   void release_buffers();
 

@@ -122,6 +122,8 @@ public:
       const auto done = read_from(file, batch, bytes);
       if (!done) note_problem(file.at.path, done.error(), batch);
       if (!done || !file.has_unread()) queue_.pop_front();
+      // Only a scan notes that a rotated file is finished. Any lines that this last one finds came after the run's end.
+      if (ends_ && queue_.empty() && !has_more_to_wait_for()) tracker_->scan(batch);
     }
     doubts_.flush(batch);
     if (has_scanned) lag_beside_queue_ = lag_bytes() - queued_bytes();
@@ -218,7 +220,7 @@ private:
   }
 
   static bool is_being_written(const tailed_file& file) {
-    return file.has_unfinished_line() && file.content->is_open_for_writing();
+    return file.has_unfinished_line() && file.content->is_open_for_writing().value_or(false);
   }
 
   [[nodiscard]] bool last_line_is_due(const tailed_file& file) const {

@@ -469,7 +469,7 @@ void file_tracker::await_copy(tailed_file& former, const file_match& match) {
   file.is_held = doubts_.holds(
       subject, std::to_string(file.at.status.inode),
       blocked(joined(file.at.path, " has only the beginning of the ", former.at.offset,
-                     " bytes that were read there, and waits: if it is a copy, its lines would be repeated, "
+                     " bytes that were read there: if it is a copy, its lines would be repeated, "
                      "and if it is a new log, any later lines of the former one are lost"),
               "finish the copy"));
   if (file.is_held) return;
@@ -491,6 +491,8 @@ void file_tracker::doubt_rotation(const tailed_file& lost, const file_match& mat
   const auto& copy = match.file->at;
   if (!match.doubt.empty()) doubts_.report(blocked(match.doubt, ""));
   if (at.is_finished || name_in(copy.path) == name_in(at.path)) return;
+  // A log whose name has its date is compressed in place, and has no successor.
+  const bool has_successor = without_compression_suffix(copy.path) != at.origin;
   const auto live = status_of(at.origin);
   const bool is_inode_reused = at.status.born_ns == 0 && live && live->born_ns >= copy.status.modified_ns;
   if (lost.was_overwritten && !lost.is_rotated() && !is_inode_reused)
@@ -502,7 +504,8 @@ void file_tracker::doubt_rotation(const tailed_file& lost, const file_match& mat
     doubts_.report(blocked(joined(at.path, " was deleted, and its copy ", copy.path,
                                   " is shorter; if it had more than ", at.offset, " bytes, the rest is lost"),
                            ""));
-  else if (!lost.was_overwritten && copy.status.inode != at.status.inode && (!live || live->size == 0))
+  else if (has_successor && !lost.was_overwritten && copy.status.inode != at.status.inode
+           && (!live || live->size == 0))
     doubts_.report(
         blocked(joined("nothing was written to ", at.origin, " since it was rotated to ", copy.path,
                        "; if its program has not reopened it, what that program writes is lost"),
@@ -885,8 +888,13 @@ void file_tracker::retire(tailed_file& file) {
     file.wanted_at = tailed_file::clock::now();
   if (file.has_unread() || file.has_unfinished_line()) return;
   const bool is_quiet = file.is_quiet(retirement_time);
-  if (!at.is_finished && file.is_rotated() && !file.is_new() && !file.problem
-      && (is_quiet || file.is_sealed)) {
+  // No program opens a log under its rotated name. One that has just closed it may have added a line.
+  const auto has_lost_its_writer = [&file] {
+    const auto is_open = file.content->is_open_for_writing();
+    return (is_open ? !*is_open : file.is_unmodified(retirement_time)) && file.content->is_unchanged();
+  };
+  if (!at.is_finished && (file.is_rotated() || at.status.is_deleted) && !file.is_new() && !file.problem
+      && (is_quiet || file.is_sealed || has_lost_its_writer())) {
     at.is_finished = true;
     file.needs_saving = true;
   }
