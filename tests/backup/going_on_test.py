@@ -1,6 +1,5 @@
 """Stream applications and connectors go on after a restore, with exact results, or say why they cannot."""
 import re
-import re
 import shlex
 import shutil
 import unittest

@@ -38,7 +38,7 @@ std::optional<error> first_doubt(const std::string& connector, const positions& 
   if (first == doubts.end() || !first->first.starts_with(prefix)) return std::nullopt;
   auto out = decode_doubt(connector, first->second);
   if (doubts.size() > 1)
-    out.message += joined(" (pessoa connect check lists all ", doubts.size(), " doubts)");
+    out.message += joined(" (pessoa connect check lists all ", std::to_string(doubts.size()), " doubts)");
   return out;
 }
 
