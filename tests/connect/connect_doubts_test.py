@@ -2,7 +2,6 @@
 import gzip
 import os
 import subprocess
-import time
 import unittest
 from pathlib import Path
 
@@ -58,7 +57,6 @@ class Files(Lags):
             if not in_place:
                 self.log.rename(self.path("away"))
             self.log.write_bytes(content[:100])
-            time.sleep(1)
             self.is_blocked(self.source(), "app.log has only the beginning of the")
             self.log.write_bytes(content)
             self.run_command("connect", "run", self.config(self.source()), "-e")
