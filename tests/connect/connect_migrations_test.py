@@ -167,6 +167,8 @@ class Migrations(CaptureWorld):
             self.fails(2, reason, "connect", "run", self.config(sections), "-e")
 
     def test_a_key_from_the_value_makes_tombstones_bad_records(self):
+        self.ok("topic", "delete", "shop.t", "--yes")
+        self.catch_up(self.source(key="value->>'id'"))
         self.sql("DELETE FROM t WHERE id = 1; INSERT INTO t VALUES (3, 30)")
         self.is_blocked(self.source(key="value->>'id'"), "bad record .* has no key")
         self.assertIn("1 bad", self.catch_up(self.source(key="value->>'id'", on_bad_record="skip")))

@@ -177,7 +177,8 @@ file_match match_replacement(const tailed_file& former, tailed_file& file) {
   if (!is_distinctive && (!has_same_path || !has_grown || is_one_line(*file.content, seen))) return {};
   auto doubt = joined(file.at.path, " has been replaced by a file that begins with the same ", seen.end,
                       " bytes; they are not sent again");
-  return {outcome::yes, &file, std::move(seen), is_in_copied_directory ? "" : std::move(doubt)};
+  return {outcome::yes, &file, std::move(seen),
+          is_in_copied_directory || is_distinctive ? "" : std::move(doubt)};
 }
 
 file_match find_content(const tailed_file& lost, const std::vector<tailed_file*>& files,
