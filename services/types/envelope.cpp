@@ -20,15 +20,20 @@ namespace pessoa::types {
 struct connect_type {
   enum class kind : uint8_t { plain, decimal, scaled_decimal, date, time, timestamp, json, record, list };
   kind is = kind::plain;
-  int64_t unit = 0;                                        // of a time: per second; of a decimal: its scale
-  std::vector<std::pair<std::string, connect_type>> parts; // a list has one without a name
+  int64_t unit = 0;                // of a time: per second; of a decimal: its scale
+  std::vector<connect_type> parts; // a list has one without a name
+  std::string field = {};          // its name in the record that has it
 
   [[nodiscard]] const connect_type* find(std::string_view name) const {
-    const auto found =
-        std::ranges::find(parts, name, [](const auto& each) { return std::string_view{each.first}; });
-    return found == parts.end() ? nullptr : &found->second;
+    const auto found = std::ranges::find(parts, name, &connect_type::field);
+    return found == parts.end() ? nullptr : &*found;
   }
 };
+});
+return found == parts.end() ? nullptr : &found->second;
+}
+}
+;
 
 namespace {
 
@@ -105,13 +110,13 @@ connect_type read_connect_type(const std::vector<json_member>& schema, int depth
   if (depth == schema_depth_max) return out;
   if (const auto items = text_of_member(schema, "items"); !items.empty()) {
     out.is = connect_kind::list;
-    out.parts.emplace_back("", read_connect_type(members_if_object(items), depth + 1));
+    out.parts.push_back(read_connect_type(members_if_object(items), depth + 1));
   } else {
     out.is = connect_kind::record;
     for (const auto& [field_name, field] : fields_of(schema))
-      out.parts.emplace_back(field_name, read_connect_type(field, depth + 1));
+      out.parts.emplace_back(read_connect_type(field, depth + 1)).field = field_name;
   }
-  std::erase_if(out.parts, [](const auto& each) { return each.second.is == connect_kind::plain; });
+  std::erase_if(out.parts, [](const auto& each) { return each.is == connect_kind::plain; });
   return out.parts.empty() ? connect_type{} : out;
 }
 
