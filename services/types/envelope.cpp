@@ -29,11 +29,6 @@ struct connect_type {
     return found == parts.end() ? nullptr : &*found;
   }
 };
-});
-return found == parts.end() ? nullptr : &found->second;
-}
-}
-;
 
 namespace {
 
