@@ -1,5 +1,6 @@
 #include "client/core/key_mark.hpp"
 
+#include "client/core/offset_notes.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
 
@@ -21,10 +22,7 @@ bool read_positive_number(std::string_view text, Number& into) {
 } // namespace
 
 std::optional<key_mark> key_mark::from_metadata(std::string_view metadata) {
-  const auto label = metadata.find(key_mark_label);
-  if (label == std::string_view::npos) return std::nullopt;
-  metadata.remove_prefix(label + key_mark_label.size());
-  const auto words = split_at(metadata.substr(0, metadata.find(' ')), ',');
+  const auto words = split_at(find_offset_note(metadata, key_mark_label), ',');
   key_mark out;
   if (words.size() < 3 || !read_positive_number(words[0], out.end)
       || !read_positive_number(words[1], out.partitions))
@@ -40,9 +38,8 @@ std::optional<key_mark> key_mark::from_metadata(std::string_view metadata) {
   return out;
 }
 
-// The first word of the metadata tells the node that the offset is a native client's.
 void key_mark::append_to(std::string& metadata) const {
-  metadata += joined(metadata.empty() ? "pessoa" : "", key_mark_label, end, ',', partitions);
+  append_offset_note(metadata, key_mark_label, joined(end, ',', partitions));
   for (const auto each : key_partitioners)
     if (fitting.contains(each)) metadata += joined(',', name_of(each));
   if (has_empty_key) metadata += joined(',', empty_key_word);

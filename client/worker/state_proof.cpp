@@ -1,6 +1,6 @@
 #include "client/worker/state_proof.hpp"
 
-#include "client/worker/offset_notes.hpp"
+#include "client/core/offset_notes.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/text.hpp"
 

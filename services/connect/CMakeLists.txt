@@ -21,7 +21,9 @@ pessoa_library(pessoa_connect_runtime PLANTED
     runtime/restored_topics.cpp
     runtime/row_index.cpp
     runtime/setup.cpp
+    runtime/sink_opening.cpp
     runtime/sink_runner.cpp
+    runtime/sink_session.cpp
     runtime/source_opening.cpp
     runtime/source_runner.cpp
     runtime/staging.cpp
@@ -88,6 +90,8 @@ pessoa_library(pessoa_connectors PRECOMPILED pessoa_cli_headers
     connectors/file/file_sink.cpp
     connectors/file/file_source.cpp
     connectors/file/file_tracker.cpp
+    connectors/file/lost_files.cpp
+    connectors/file/new_files.cpp
     connectors/file/fingerprint.cpp
     connectors/file/rotated_names.cpp
     connectors/file/synced_files.cpp

@@ -243,6 +243,12 @@ result<void> check_header(const csv_reading& reading, bool complete, remedy_word
                           option_text("--header-line", wording, std::to_string(line))));
   if (const auto rival = find_rival_header(reading))
     return two_headers(rows[at], rows[*rival], *rival == at + 1, wording);
+  if (at > 0)
+    return csv_error(rows.front().line,
+                     fmt::format("this looks like a title above the header in line {}; give {} to skip it, "
+                                 "or {} if it is the header",
+                                 line, option_text("--header-line", wording, std::to_string(line)),
+                                 option_text("--header-line", wording, std::to_string(rows.front().line))));
   return {};
 }
 
@@ -339,7 +345,6 @@ result<csv_layout> detect_csv_layout(std::string_view sample, bool complete, con
   if (options.header_line) return layout;
   PESSOA_CHECK(check_header(reading, complete, options.wording));
   layout.header_line = reading.header_line();
-  if (reading.header > 0) layout.first_title = reading.rows.front();
   return layout;
 }
 

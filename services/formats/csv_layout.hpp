@@ -14,7 +14,6 @@ namespace pessoa::formats {
 struct csv_layout {
   char delimiter = ',';
   uint64_t header_line = 1;
-  std::optional<csv_row> first_title;       // the first row that detection skipped
   bool single_column = false;               // no row of the sample has a delimiter, and none was given
   std::vector<size_t> unnamed_columns = {}; // that have values in the sample
 };

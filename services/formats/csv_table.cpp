@@ -200,13 +200,6 @@ result<void> csv_table::read_header(const csv_row& row) {
     invent_name(column);
   summaries_.emplace(header_.size());
   PESSOA_CHECK(find_flagged_columns(row.line));
-  if (auto& title = layout_.first_title) {
-    auto cell = std::find_if(title->cells.begin(), title->cells.end(), [](auto& c) { return !c.blank(); });
-    warnings_.push_back(fmt::format("line {} is taken as the header, and the text above it ({}) is skipped; "
-                                    "{} chooses another line",
-                                    row.line, pessoa::quoted(cell->text, 40),
-                                    remedy_text(remedy_code::header_line, options_.wording)));
-  }
   if (layout_.single_column)
     warnings_.push_back("the table has one column, " + pessoa::quoted(header_.back())
                         + "; if it has more, give " + remedy_text(remedy_code::delimiter, options_.wording));

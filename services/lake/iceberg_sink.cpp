@@ -347,7 +347,6 @@ private:
   result<topic_types> find_types(const std::string& topic) {
     if (!descriptions_) return topic_types{};
     PESSOA_TRY(auto found, descriptions_->find(topic, true));
-    std::ranges::move(found.warnings, std::back_inserter(events_.warnings));
     topic_types types{found.records,
                       found.is_from_registry || found.publisher.starts_with("connector ")
                           || found.publisher == "command",

@@ -214,9 +214,7 @@ client::result<client::topic_info> find_source_topic(const client::cluster& clus
 client::result<void> add_description(const client::cluster& cluster, const std::string& topic,
                                      const query_setup& setup, sql::plan_options& options) {
   auto* const schemas = setup.decoding.parts.values ? setup.decoding.source.get() : nullptr;
-  const auto warn = [&options](const std::string& text) { options.warnings.push_back(text); };
-  PESSOA_TRY(auto found,
-             schemas::find_topic_columns(cluster, topic, schemas, warn, setup.on_registry_outage));
+  PESSOA_TRY(auto found, schemas::find_topic_columns(cluster, topic, schemas, setup.on_registry_outage));
   if (found)
     options.descriptions[topic] =
         std::make_shared<const types::record_description>(std::move(found->description));

@@ -16,8 +16,7 @@ client::result<registry::found_schema> schema_watch::find(const registry::schema
 // The record waits during an outage. The readers of a topic report its other errors.
 client::result<void> schema_watch::compare_descriptions() {
   for (const auto& each : plan_->sources) {
-    const auto now =
-        schemas::find_topic_columns(cluster_, each.topic, source_.get(), [](const std::string&) {});
+    const auto now = schemas::find_topic_columns(cluster_, each.topic, source_.get());
     if (!now && registry::is_outage(now.error())) return now.error();
     if (!now) continue;
     if (*now ? !each.description || *each.description != (*now)->description : each.description != nullptr)

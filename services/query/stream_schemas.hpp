@@ -15,7 +15,7 @@ std::vector<std::string> stale_id_headers(bool rewrites_key, bool rewrites_value
 
 class stream_schemas {
 public:
-  stream_schemas(const schemas::record_schemas& opened, const registry::warning_handler& warn)
+  stream_schemas(const schemas::record_schemas& opened, const std::function<void(const std::string&)>& warn)
       : decoding(opened.decoding, warn), encoders(opened.encoders), source_(opened.decoding.source) {}
 
   schemas::record_decoding decoding;

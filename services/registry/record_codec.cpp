@@ -23,10 +23,6 @@ bool is_outage(const client::error& e) {
          || e.code == ec::topic_restoring;
 }
 
-void record_decoder::warn_once(const std::string& text) {
-  if (warn_ && !text.empty() && warnings_.insert(text).second) warn_(text);
-}
-
 // Null if the source lacks it.
 client::result<const found_schema*> record_decoder::find() {
   const auto now = pessoa::now();
@@ -51,13 +47,6 @@ client::result<bool> record_decoder::decode_framed(const record_part& part, std:
                                joined("the header ", part.header_name(), " has no schema id"),
                                "decode only the keys or only the values");
   PESSOA_TRY(const auto* found, find());
-  // Much binary data begins with a one.
-  if (found == nullptr && name_.id == 0 && !part.id_header) {
-    warn_once(
-        joined(part.is_key ? "keys" : "values", " of topic ", part.topic,
-               " may begin with the GUID of a schema that is not in the registry, and are not decoded"));
-    return false;
-  }
   if (found == nullptr)
     return client::with_remedy(
         ec::invalid_record,

@@ -25,8 +25,6 @@ struct found_schema {
   std::function<client::result<void>(int32_t, int64_t)> check_record = {};
 };
 
-using warning_handler = std::function<void(const std::string&)>;
-
 // A cluster's store, or somebody else's registry. Any thread may call. Errors: not_found;
 // invalid_record (we cannot parse the schema); any other means that the source could not be read.
 class schema_source {
@@ -70,8 +68,7 @@ bool is_outage(const client::error& e);
 // For one thread at a time.
 class record_decoder {
 public:
-  explicit record_decoder(std::shared_ptr<schema_source> source, warning_handler warn = {})
-      : source_(std::move(source)), warn_(std::move(warn)) {}
+  explicit record_decoder(std::shared_ptr<schema_source> source) : source_(std::move(source)) {}
 
   // Replaces `json` and returns true if the bytes are framed. Errors: invalid_record (an unknown id, or data that does not
   // fit its schema), wrong_cluster (the id is of another store), and those of a source that cannot be read.
@@ -84,13 +81,10 @@ private:
   };
   client::result<const found_schema*> find();
   client::result<bool> decode_framed(const record_part& part, std::string& json);
-  void warn_once(const std::string& text);
 
   std::shared_ptr<schema_source> source_;
-  warning_handler warn_;
   schema_name name_; // of the part at hand
   std::map<schema_name, entry> known_;
-  std::set<std::string> warnings_;
 };
 
 // Writes by the version that was the subject's newest when it was made. Any thread may call.

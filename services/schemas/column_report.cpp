@@ -52,10 +52,9 @@ std::string one_description_as_text(const topic_columns& found) {
 } // namespace
 
 client::result<column_report> read_column_report(const client::cluster& cluster, const std::string& topic,
-                                                 registry::schema_source* schemas,
-                                                 const registry::warning_handler& warn) {
+                                                 registry::schema_source* schemas) {
   column_report out;
-  PESSOA_TRY(out.published, find_topic_columns(cluster, topic, nullptr, warn));
+  PESSOA_TRY(out.published, find_topic_columns(cluster, topic, nullptr));
   if (schemas == nullptr) return out;
   if (auto registered = find_schema_columns(*schemas, topic, out.published))
     out.registered = std::move(*registered);

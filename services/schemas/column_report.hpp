@@ -14,10 +14,9 @@ struct column_report {
   [[nodiscard]] bool empty() const { return !registered && !published; }
 };
 
-// `schemas` may be null. Errors: those of admin::columns().
+// `schemas` may be null. Errors: those of find_topic_columns() without schemas.
 client::result<column_report> read_column_report(const client::cluster& cluster, const std::string& topic,
-                                                 registry::schema_source* schemas,
-                                                 const registry::warning_handler& warn);
+                                                 registry::schema_source* schemas);
 
 // A warning about `schema_error`. Requires: there is one.
 std::string describe_schema_error(const column_report& report);

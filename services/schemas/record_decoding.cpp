@@ -97,8 +97,8 @@ private:
 };
 
 record_decoding::record_decoding(const decoding_setup& setup, std::function<void(const std::string&)> warn)
-    : parts_(setup.parts), wording_(setup.wording), answers_(std::make_shared<answers>(setup.source, warn)),
-      decoder_(answers_, std::move(warn)) {}
+    : parts_(setup.parts), wording_(setup.wording),
+      answers_(std::make_shared<answers>(setup.source, std::move(warn))), decoder_(answers_) {}
 
 bool record_decoding::is_ready(const client::received& record) {
   if (!parts_.any()) return true;

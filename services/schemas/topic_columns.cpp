@@ -11,34 +11,38 @@ namespace pessoa::schemas {
 namespace {
 
 client::result<std::optional<topic_columns>> find_published_columns(const client::cluster& cluster,
-                                                                    const std::string& topic,
-                                                                    const registry::warning_handler& warn) {
+                                                                    const std::string& topic) {
   PESSOA_TRY(const auto published, client::admin{cluster}.columns(topic));
   if (!published) return std::optional<topic_columns>{};
   auto publisher = printable_text(published->publisher);
   auto decoded = types::decode_description(published->json);
   if (decoded) return std::optional{topic_columns{std::move(*decoded), std::move(publisher)}};
-  warn(joined("topic ", topic, " is read without the columns that ", publisher,
-              " has published: ", decoded.error().message, "; ",
-              cited(command_for("topic columns", topic, "--remove")), " removes it"));
-  return std::optional<topic_columns>{};
+  return client::with_remedy(ec::invalid_config,
+                             joined("the columns that ", publisher, " has published for topic ", topic,
+                                    " cannot be used: ", decoded.error().message),
+                             "use the publisher's release; or, to read the topic without them, run: "
+                                 + command_for("topic columns", topic, "--remove"));
 }
 
 } // namespace
 
-client::result<std::optional<topic_columns>>
-find_topic_columns(const client::cluster& cluster, const std::string& topic, registry::schema_source* schemas,
-                   const registry::warning_handler& warn, const outage_handler& retries) {
-  PESSOA_TRY(auto published, find_published_columns(cluster, topic, warn));
+client::result<std::optional<topic_columns>> find_topic_columns(const client::cluster& cluster,
+                                                                const std::string& topic,
+                                                                registry::schema_source* schemas,
+                                                                const outage_handler& retries) {
+  PESSOA_TRY(auto published, find_published_columns(cluster, topic));
   if (schemas == nullptr) return published;
   auto registered = find_schema_columns(*schemas, topic, published);
   while (!registered && registry::is_outage(registered.error()) && retries && retries(registered.error()))
     registered = find_schema_columns(*schemas, topic, published);
   if (registered ? registered->has_value() : registry::is_outage(registered.error())) return registered;
-  if (!registered)
-    warn(joined("topic ", topic, " is read without the types and defaults of subject ", topic,
-                "-value: ", client::to_string(registered.error())));
-  return published;
+  if (registered) return published;
+  auto why = registered.error();
+  why.message = joined("the types and defaults of topic ", topic, " are in subject ", topic,
+                       "-value, which cannot be read: ", why.message);
+  if (why.hint.empty())
+    why.hint = "let this login read the subject's newest version, or do not decode the values";
+  return why;
 }
 
 client::result<std::optional<topic_columns>>

@@ -17,11 +17,12 @@ struct topic_columns {
 using outage_handler = std::function<bool(const client::error&)>;
 
 // The topic's newest schema in `schemas`, unless that is null or has none; else what its writer has published; else nothing.
-// `warn` is called for a description that cannot be used, and for a source that refuses. Blocks. Errors: those of
-// admin::columns(), and an outage of the source (registry::is_outage()) that `retries` does not wait out.
-client::result<std::optional<topic_columns>>
-find_topic_columns(const client::cluster& cluster, const std::string& topic, registry::schema_source* schemas,
-                   const registry::warning_handler& warn, const outage_handler& retries = {});
+// Blocks. Errors: those of admin::columns(); invalid_config for a description that cannot be used; a refusal of the source; and
+// its outage (registry::is_outage()), unless `retries` waits that out.
+client::result<std::optional<topic_columns>> find_topic_columns(const client::cluster& cluster,
+                                                                const std::string& topic,
+                                                                registry::schema_source* schemas,
+                                                                const outage_handler& retries = {});
 
 // Only the schema's, with the key of `published`. Errors: those of the source, but not_found.
 client::result<std::optional<topic_columns>>

@@ -59,14 +59,16 @@ TEST_CASE("csv: delimiters, line ends, empty rows and empty columns do not chang
   CHECK(read_csv(text).warnings == "");
 }
 
-TEST_CASE("csv: titles above the header are skipped with a warning", "[cli][csv]") {
-  std::string text =
-      GENERATE("Orders\nid,name\n1,ana\n2,bo\n", "Orders;\n2026;\n;\nid;name\n1;ana\n2;bo\n",
-               "Orders, all of them\nid;name\n1;ana\n2;bo\n", "\"Orders, all\",\nid,name\n1,ana\n2,bo\n");
+TEST_CASE("csv: a title above the header is refused with the flag that skips it", "[cli][csv]") {
+  auto [text, line] =
+      GENERATE(table<std::string, uint64_t>({{"Orders\nid,name\n1,ana\n2,bo\n", 2},
+                                             {"Orders;\n2026;\n;\nid;name\n1;ana\n2;bo\n", 4},
+                                             {"Orders, all of them\nid;name\n1;ana\n2;bo\n", 2},
+                                             {"\"Orders, all\",\nid,name\n1,ana\n2,bo\n", 2}}));
   CAPTURE(text);
-  CHECK(csv_values(text) == ana_and_bo);
-  CHECK_THAT(read_csv(text).warnings, Contains("taken as the header") && Contains("Orders"));
-  CHECK(csv_values("Exported:,2026-12-25,\n,,\na,b,c\n1,2,3\n") == values{R"({"a":"1","b":"2","c":"3"})"});
+  CHECK(read_csv(text).values.empty());
+  CHECK_THAT(read_csv(text).error, Contains("--header-line " + std::to_string(line) + " to skip it"));
+  CHECK(read_csv(text, {.header_line = line}).values == ana_and_bo);
 }
 
 TEST_CASE("csv: cells keep their digits, spaces, quotes and line breaks", "[cli][csv]") {

@@ -223,14 +223,15 @@ class PostgresSink(ForgetfulTopic):
 
 
 class OtherReaders(ForgetfulTopic):
-    def test_a_sink_that_appends_only_warns(self):
+    def test_a_sink_that_appends_blocks_until_the_loss_is_accepted(self):
         sink = {"sink.files": {"type": "file", "topics": ["shop.t"], "directory": self.path("out")}}
         self.create()
         self.put(1, 2)
         self.catch_up(sink)
         self.delete_unseen(2)
         self.put(3)
-        self.assertRegex(self.catch_up(sink), MISSED)
+        self.follow(self.check_finds(sink, MISSED).err, ACCEPTANCE)
+        self.assertIn("1 records written", self.catch_up(sink))
 
     def test_a_key_in_two_partitions_blocks_a_search_sink(self):
         server = SearchStandIn(self.addCleanup)

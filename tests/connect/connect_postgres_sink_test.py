@@ -384,6 +384,24 @@ class OnPostgres(SinkWorld):
         self.catch_up(sink)
         self.assertEqual(self.sql("SELECT id FROM t"), ["1"])
 
+    def test_a_table_in_another_database_is_not_created_with_only_the_later_rows(self):
+        self.describe("shop.t", {"id": "integer"})
+        self.put({"id": 1})
+        self.catch_up(self.sink(source="shop", create=True))
+        self.put({"id": 2})
+        self.database = self.new_database()
+        sink = self.sink(source="shop", create=True)
+        said = self.is_blocked(sink, "would lack the records of topic shop.t").err.decode()
+        self.sql(re.findall(r"without the earlier ones, run: (.*)", said)[-1])
+        self.catch_up(sink)
+        self.assertEqual(self.sql("TABLE t"), ["2"])
+        self.database = self.new_database()
+        sink = self.sink(source="shop", create=True)
+        self.is_blocked(sink, "pessoa connect reset")
+        self.ok("connect", "reset", self.config(sink), "copy", "--yes")
+        self.catch_up(sink)
+        self.assertEqual(self.sql("TABLE t ORDER BY id"), ["1", "2"])
+
     def test_create_follows_the_description_while_it_runs(self):
         self.describe("shop.t", {"id": "integer", "n": "numeric(6,1)", "s": "text"})
         self.put({"id": 1, "n": "0.1", "s": "abc"}, op="snapshot")
@@ -517,7 +535,7 @@ class OnPostgres(SinkWorld):
         self.sql("CREATE TABLE t (id bigint PRIMARY KEY, s varchar(9), n smallint); INSERT INTO t VALUES (5000000000, 'long one', 1)")
         self.describe("shop.t", {"id": "integer", "s": "character varying(2)", "n": "integer", "v": "integer"})
         self.put({"id": 1})
-        sink, advice = self.sink(source="shop", create=True), 'ADD COLUMN "v".*fill it with: pessoa connect snapshot FILE shop'
+        sink, advice = self.sink(source="shop", create=True), 'ADD COLUMN .*"v".*fill it with: pessoa connect snapshot FILE shop'
         self.assertRegex(self.ok("connect", "check", self.config(sink)).out.decode(), advice)
         self.assertRegex(self.catch_up(sink), "differed from the source's.*" + advice)
         self.assertEqual(self.types(), ["id bigint", "s character varying(9)", "n integer", "v integer"])

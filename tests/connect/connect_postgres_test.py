@@ -83,7 +83,9 @@ class OnPostgres(CaptureWorld):
         self.ok(*run)
         self.ok("connect", "reset", file, "other", "--yes")
         self.ok("acl", "remove", "other", "read", "--topic", "shop.t")
-        self.assertIn(b"may not read topic shop.t", self.ok(*run).err)
+        self.fails(1, "shop.t", *run)
+        self.ok("acl", "add", "other", "read", "--topic", "shop.t")
+        self.ok(*run)
 
     def test_a_second_source_of_a_topic_is_refused(self):
         self.sql("INSERT INTO t VALUES (1, 1); CREATE TABLE u (LIKE t INCLUDING ALL)")

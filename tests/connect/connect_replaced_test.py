@@ -103,7 +103,7 @@ class Replaced(CaptureWorld):
     @long_test
     def test_a_sink_that_appends_and_the_sink_of_a_stream_go_on(self):
         self.sql("CREATE TABLE log (id int, v int)")
-        sinks = {"sink.log": self.sink(table="log")["sink.copy"], **self.sink(topics=["events"])}
+        sinks = {"sink.log": self.sink(table="log", select='* FROM changes("shop.t")')["sink.copy"], **self.sink(topics=["events"])}
         self.fill(1)
         self.put(1, topic="events")
         self.catch_up(sinks)
@@ -125,12 +125,13 @@ class Replaced(CaptureWorld):
         self.catch_up(sink)
         self.assertEqual(len(server.requests), 2)
 
-    def test_a_warning_that_an_earlier_release_has_stored_is_shown_until_it_is_acknowledged(self):
+    def test_a_warning_that_an_earlier_release_has_stored_blocks_until_it_is_acknowledged(self):
         self.fill(1)
         self.catch_up(self.sink())
         self.put_records("connect.copy", ("position/replaced/shop.t", "it may have former rows"))
         self.assertRegex(" ".join(self.run_command("status").out.decode().split()), "connector copy may have a wrong copy")
-        self.ok("connect", "acknowledge", self.config(self.sink()), "copy")
+        self.run_as_told("acknowledge", self.check_finds(self.sink(), "may have rows of the former topic").err.decode())
+        self.catch_up(self.sink())
         self.assertEqual(self.warnings(), [])
 
     @long_test

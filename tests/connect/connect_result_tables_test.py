@@ -197,7 +197,7 @@ class WithoutCreate(ResultWorld):
         for resource in ("topic", "group", "transactional-id"):
             self.ok("acl", "add", "copier", "all", f"--{resource}", "connect.copy*")
         self.env.update(PESSOA_SECRET_FILE="", PESSOA_CLIENT_SETTINGS=self.path("login"))
-        self.fails(5, "lacks the right", "produce", "r", stdin=b"{}")
+        self.fails(5, "lacks the right", "produce", "r", "--key-field", "id", stdin=b'{"id":1}')
         self.ok("connect", "check", self.config(self.sink()))
         self.assertNotIn("warning", self.catch_up(self.sink()))
         self.assertEqual(self.table(), ["2"])

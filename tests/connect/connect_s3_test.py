@@ -208,13 +208,25 @@ class OnAnyServer(S3World):
         self.catch_up(source)
         self.assertCountEqual(self.values("lake"), ["once", *"123456"])
 
+    def test_a_restore_waits_for_an_archive_and_for_its_first_object(self):
+        self.check_finds(self.restore(), "no objects of a sink were found")
+        self.archive("abc")
+        first = self.chain()[0]
+        content = self.server.request("GET", first)[1]
+        self.server.request("DELETE", first)
+        self.check_finds(self.restore(), "begins at offset 1")
+        self.server.put(first, content, headers={"x-amz-meta-next-offset": "1"})
+        self.catch_up(self.restore())
+        self.assertEqual(self.values("back"), ["a", "b", "c"])
+
     @long_test
     def test_restore_goes_on_from_an_earlier_release_and_names_an_object_that_comes_late(self):
         self.archive("abc")
         first = self.chain()[0]
         content = self.server.request("GET", first)[1]
         self.server.request("DELETE", first)
-        self.assertIn("begins at offset 1", self.catch_up(self.restore()))
+        self.accept_doubt(self.restore(), "begins at offset 1")
+        self.catch_up(self.restore())
         self.set_positions("back", {f"chain/{first.rpartition('/')[0]}/": "2 0"})
         self.catch_up(self.restore())
         self.assertEqual(self.values("back"), ["b", "c", "c"])

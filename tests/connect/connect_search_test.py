@@ -372,16 +372,14 @@ class WithFaults(SearchWorld):
         script.pop(0)
         self.assertIn("1 records written, 0 filtered out, 1 bad", self.catch_up(self.sink(on_bad_record="skip")))
 
-    @long_test
-    def test_earlier_release_goes_on_with_no_right_but_to_write(self):
+    def test_a_sink_that_may_only_write_blocks_until_it_has_its_rights(self):
         self.run_earlier_release((None, {"n": 0}))
         denied = 403, json.dumps(Refusal(403, "security", "no permissions").answer)
         self.server.fault = lambda request: not request.path.startswith("/_bulk") and denied
         self.produce("orders", [{"n": 1}])
-        self.assertIn("without that right", self.catch_up(self.sink()))
-        self.recreate_topic()
-        self.produce("orders", [{"n": 2}])
         self.check_finds(self.sink(), "no permissions")
+        self.server.fault = None
+        self.catch_up(self.sink())
         self.assertEqual(set(self.server.indexes[self.index].documents), {"orders-0-0", "orders-0-1"})
 
 

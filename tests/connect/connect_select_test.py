@@ -137,21 +137,43 @@ class Select(CaptureWorld):
         self.catch_up(self.sink(select="id, amount AS v"))
         self.assertEqual(self.sql("SELECT count(*), sum(v) FROM copy"), ["1500|5"])
 
-    @long_test
-    def test_a_field_that_is_merely_absent_draws_a_warning(self):
+    def test_a_field_that_no_record_has_blocks_unless_it_is_tested_for_null(self):
         self.create_table_topic()
         self.put({"id": 1})
-        self.assertIn("discount is NULL so far", self.catch_up(self.sink(select="id, discount AS v")))
+        self.check_finds(self.sink(select="id, discount AS v"), "discount, which no record of topic shop.t has")
+        self.assertEqual(self.copied(), [])
+        self.assertNotIn("warning", self.catch_up(self.sink(select="id, discount AS v WHERE discount IS NULL OR discount > 0")))
         self.assertEqual(self.copied(), ["1|"])
 
-    @long_test
-    def test_a_stream_deletes_no_row_unless_it_is_read_as_a_table(self):
+    def test_a_new_source_blocks_at_a_field_that_its_first_lines_lack(self):
+        Path(self.path("lines")).write_text('{"id":1}\n')
+        source = {"type": "file", "paths": self.path("lines"), "topic": "lines"}
+        self.is_blocked({"source.lines": {**source, "select": "id, discount"}}, "discount, which no record for topic lines has")
+        self.catch_up({"source.lines": {**source, "select": "id, coalesce(discount, 0) AS discount"}})
+        self.assertEqual(self.values("lines"), ['{"id":1,"discount":0}'])
+
+    def test_a_filtered_stream_must_say_whether_it_deletes_rows(self):
         self.put({"id": 1, "v": 1}, {"id": 1, "v": 0})
-        said = self.catch_up(self.sink(select="* WHERE v > 0"))
+        said = self.check_finds(self.sink(select="* WHERE v > 0"), "would leave an earlier row").err.decode()
+        self.assertEqual(self.copied(), [])
+        self.catch_up(self.sink(select="* " + re.search(r"(FROM changes\S+)", said)[1] + " WHERE v > 0"))
         self.assertEqual(self.copied(), ["1|1"])
         self.put({"id": 1, "v": 0})
-        self.catch_up(self.sink(select="* " + re.search(r"write (FROM latest\S+)", said)[1] + " WHERE v > 0"))
+        self.catch_up(self.sink(select="* " + re.search(r"(FROM latest\S+)", said)[1] + " WHERE v > 0"))
         self.assertEqual(self.copied(), [])
+        hook, requests = self.hook("* WHERE v > 0")
+        self.assertNotIn("warning", self.catch_up(hook))
+        self.assertEqual(len(requests()), 1)
+
+    def test_a_sink_that_appends_must_say_that_it_filters_versions(self):
+        self.create_table_topic()
+        self.put({"id": 1, "v": 1}, {"id": 1, "v": 0})
+        hook, requests = self.hook("* WHERE v > 0", batch=True)
+        said = self.check_finds(hook, "has stopped matching WHERE").err.decode()
+        self.assertEqual(requests(), [])
+        hook["sink.hook"]["select"] = "* " + re.search(r"(FROM changes\S+\))", said)[1] + " WHERE v > 0"
+        self.catch_up(hook)
+        self.assertEqual(len(requests()), 1)
 
     @long_test
     def test_a_new_key_also_names_the_deleted_documents(self):

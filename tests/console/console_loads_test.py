@@ -105,10 +105,9 @@ class Loads(ConsoleWorld):
     def test_a_plain_table_needs_no_option(self):
         for name, (content, values) in PLAIN.items():
             with self.subTest(name):
-                said = self.ok("produce", "t", "-f", "csv", self.save(content)).err
+                self.ok("produce", "t", "-f", "csv", self.save(content))
                 self.assertEqual(self.post(content).status, 200)
                 self.assertEqual(self.new_values(), values * 2)
-                self.assertNotIn(b"taken as the header", said)
 
     def test_a_late_fault_in_a_file_writes_nothing(self):
         rows = "".join(f"s{n};{n % 7 + 1}.250\n" for n in range(90_000))

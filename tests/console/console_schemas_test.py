@@ -170,9 +170,9 @@ class Open(SchemaWorld):
         self.api = self.start_console("--registry", other.url)
         self.put(*[(None, binary(70, n, "cup")) for n in range(50)])
         other.fault = lambda request: (503, "")
-        self.assertEqual(self.found("offset=4&where=id=7"), ([], 50))
+        self.assertEqual(len(self.api.get(RECORDS + "decode=true")["records"]), 50)
         self.assertLess(len(other.requests), 10)
-        self.assertIn("without the types and defaults", self.api.get(RECORDS + "decode=true&where=id=7")["warnings"][0])
+        self.assertEqual(self.api.request("GET", RECORDS + "decode=true&where=id=7").status, 503)
         self.assertEqual(self.api.request("GET", RECORDS + "offset=4&decode=true&onBadRecord=skip&where=id=7").status, 503)
         other.fault = None
         self.assertEqual(self.found("offset=4&where=id=7"), ([11], 0))

@@ -120,7 +120,7 @@ class ClientForms(RestWorld, RegistryWorld):
             self.assertEqual(self.ok("consume", "t", "-e", "--decode", *flags).out, b'{"n":5}\n' * 4)
         self.assertEqual(self.ok("sql", "--decode", "--output", "csv", "SELECT sum(n) FROM t").out, b"sum\n20\n")
         write(b"\1" * 20)
-        self.assertIn(b"may begin with the GUID", self.ok("consume", "t", "-e", "--decode").err)
+        self.fails(1, "is not in the registry", "consume", "t", "-e", "--decode")
 
     def test_a_decoded_copy_has_no_id_headers(self):
         self.api.register("s", '"long"')

@@ -142,9 +142,9 @@ class Secured(SecuredWorld, ColumnsWorld):
         self.assertIn(b"described by CSV load", read.out)
         self.assertIn(b"is not shown", read.err)
         self.assertEqual(self.ok("topic", "describe", "t", env=reader).err, b"")
-        counted = self.ok("sql", "--decode", "--output", "csv", "SELECT sum(amount) AS s FROM t", env=reader)
-        self.assertEqual(counted.out, b"s\n3.00\n")
-        self.assertIn(b"without the types and defaults of subject t-value", counted.err)
+        count = ("sql", "--output", "csv", "SELECT sum(amount) AS s FROM t")
+        self.fails(5, "are in subject t-value, which cannot be read", *count, "--decode", env=reader)
+        self.assertEqual(self.ok(*count, env=reader).out, b"s\n3.00\n")
         self.fails(5, "alter", "topic", "columns", "t", "--remove", env=writer)
 
 

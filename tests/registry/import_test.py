@@ -88,9 +88,11 @@ class Import(RegistryWorld):
         self.assertEqual(self.versions(), {"a": ([], [1])})
 
     def test_imported_schemas_are_found_by_their_producers(self):
-        done = self.imported(version("a", 1, 5, '"string"'), version("a", 2, 6, {"type": "string"}), version("b", 1, 8, "{broken"),
-                             version("c", 1, 9, ORDER, metadata={"properties": {"owner": "x"}}, ruleSet={"domainRules": []}))
-        self.assertRegex(" ".join(done["warnings"]), "'c' loses its metadata.*schema 8 is kept")
+        self.mirror(version("a", 1, 5, '"string"'), version("a", 2, 6, {"type": "string"}), version("b", 1, 8, "{broken"),
+                    version("c", 1, 9, ORDER, metadata={"properties": {"owner": "x"}}, ruleSet={"domainRules": []}))
+        self.fails(1, "(?s)the metadata of .*'c'.*--skip-unsupported", *IMPORT)
+        self.assertEqual(self.changes(), [])
+        self.assertRegex(" ".join(self.imported(flags=["--skip-unsupported"])["warnings"]), "schema 8 is kept")
         self.assertEqual([self.add_schema("a", '"string"'), self.add_schema("b", "{broken"),
                           self.add_schema("c", json.dumps(ORDER, sort_keys=True))], [6, 8, 9])
         self.assertEqual(len(self.changes()), 1)

@@ -90,10 +90,11 @@ class Mock(RecordsWorld):
         self.answer = lambda path: (200, {"id": 8, "schema": json.dumps(newest)}) if path.endswith("/latest") else SCHEMA
         self.assertEqual(self.ok(*query).out, b"vat\n23\n")
         self.assertIn(b"schema 8 of subject orders-value", self.ok("topic", "columns", "orders").out)
-        for refusal, warns in (MISSING, False), ((403, b""), True), ((405, b""), True):
+        for refusal in MISSING, (403, b""), (405, b""):
             self.answer = lambda path: refusal if path.endswith("/latest") else SCHEMA
-            ended = self.ok(*query[:-1], "SELECT shop FROM orders WHERE id = 1")
-            self.assertEqual((ended.out, b"without the types and defaults" in ended.err), (b"shop\nPorto\n", warns))
+            ended = self.run_command(*query[:-1], "SELECT shop FROM orders WHERE id = 1")
+            expected = (True, b"shop\nPorto\n", False) if refusal is MISSING else (False, b"", True)
+            self.assertEqual((ended.status == 0, ended.out, b"orders-value, which cannot be read" in ended.err), expected)
 
     def test_only_confluents_codes_make_a_record_bad(self):
         self.serve()
@@ -101,7 +102,7 @@ class Mock(RecordsWorld):
         for answer, status, pattern in (((404, b"<html>"), 1, "HTTP 404"), ((404, {"error_code": 404}), 1, "HTTP 404"),
                                         ((401, {"error_code": 40403}), 5, "denies access"), ((302, b""), 1, "redirect"),
                                         ((200, b"[" * 100_000), 1, "something else"), ((200, {"schema": 1}), 1, "something else")):
-            self.answer = lambda path, answer=answer: answer
+            self.answer = lambda path, answer=answer: MISSING if path.endswith("/latest") else answer
             self.fails(status, pattern, *skipping)
         self.answer = lambda path: (401, b"")
         self.fails(5, "denies access", "streams", "run", "app", "--from", "orders", "--to", "copy", "--decode", "--on-bad-record", "skip")

@@ -195,16 +195,11 @@ class Continuous(Types):
         self.await_rows("out", {"most": "medium", "n": 2})
         self.await_rows("present", {"most": "medium"})
         self.describe("t", p=PRIORITY)
+        self.assertIn("no longer fits the stored state", self.await_failure(stored))
         self.await_rows("present", {"most": "high"})
         self.assertNotIn("warning", reread.log())
 
-        self.await_log(stored, "began before topic t had a description")
-        self.end([stored])
         self.put("t", [("c", {"p": "high"})])
-        stored = self.insert(statement)
-        self.await_rows("out", {"most": "medium", "n": 3})
-        self.end([stored])
-        self.assertIn("enums sort as text", stored.log())
         self.start_over(stored.log())
         self.insert(statement)
         self.await_rows("out", {"most": "high", "n": 3})
@@ -218,21 +213,21 @@ class Continuous(Types):
         self.await_rows("out", {"most": "high", "n": 2})
         self.assertNotRegex(worker.log(), "start over|another statement")
 
-    def test_an_aggregate_of_release_05_goes_on_without_the_description_and_says_so(self):
+    def test_an_aggregate_of_release_05_goes_on_unless_it_needs_the_description(self):
         self.priorities(a="high", b="medium")
         statement = "INSERT INTO out SELECT max(p) AS most, count(*) AS n FROM changes(t)"
         worker = self.insert(statement)
         self.await_rows("out", {"most": "medium", "n": 2})
         self.end([worker])
         self.pretend_release("sql-out", "0.5")
+        self.describe("t", p={"type": "text"})
+        self.put("t", [("c", {"p": "high"})])
+        worker = self.insert(statement)
+        self.await_rows("out", {"most": "medium", "n": 3})
+        self.end([worker])
         self.describe("t", p=PRIORITY)
-        for count in 3, 4:
-            self.put("t", [("c", {"p": "high"})])
-            worker = self.insert(statement)
-            self.await_rows("out", {"most": "medium", "n": count})
-            self.end([worker])
-            self.assertIn("enums sort as text", worker.log())
-        self.start_over(worker.log())
+        self.put("t", [("c", {"p": "high"})])
+        self.start_over(self.await_failure(self.insert(statement), 2))
         self.insert(statement)
         self.await_rows("out", {"most": "high", "n": 4})
 

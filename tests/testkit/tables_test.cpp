@@ -231,9 +231,11 @@ TEST_CASE("tables on nodes: the changelog of the rows gains partitions with the 
 
   admin.alter_topic({"orders", 3, {{"cleanup.policy", "compact,delete"}, {"retention.ms", "7d"}}}).value();
   shop.write({{.key = "3", .value = "ana:7", .partition = 2}});
+  CHECK_THAT(shop.failure_of(totals_by_customer()).hint,
+             Contains("topic alter orders") && Contains("cleanup.policy=compact"));
+  admin.alter_topic({"orders", 3, {{"cleanup.policy", "compact"}}}).value();
   shop.run_to_end(totals_by_customer());
   CHECK(shop.output() == latest_values{{"ana", "18"}});
-  CHECK_THAT(shop.log, Contains("retention deletes old rows of topic orders"));
 }
 
 } // namespace pessoa::testkit::programs

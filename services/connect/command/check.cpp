@@ -195,6 +195,9 @@ private:
       if (partition.index != 0) continue;
       if (const auto form = conversion ? conversion->open_input(partition.topic) : input_form{}; !form)
         return report.problems.push_back(form.error());
+      if (auto* to = dynamic_cast<sink*>(&instance); to != nullptr && report.problems.empty())
+        if (const auto emptying = to->how_to_empty(partition))
+          add_problem(report, selection->open_input(partition.topic, !emptying->empty()));
       add_problem(report, selection->preview_input(partition.topic, report.notes));
       if (judge != nullptr && report.problems.empty())
         add_problem(report, judge_first_results(partition.topic, conversion.get(), *selection, *judge));

@@ -20,8 +20,7 @@ public:
   result<input_form> open_input(const client::topic_info& topic) override {
     bool has_envelope = false;
     if (topic.columns_digest != 0) {
-      PESSOA_TRY(const auto found,
-                 schemas::find_topic_columns(cluster_, topic.name, nullptr, [](const std::string&) {}));
+      PESSOA_TRY(const auto found, schemas::find_topic_columns(cluster_, topic.name, nullptr));
       has_envelope = found && found->description.has_envelope;
     }
     // A task that opens again must meet the same bad key.

@@ -16,8 +16,7 @@ result<input_description> input_descriptions::find(const std::string& topic, boo
   auto info = cluster_->topic(topic);
   if (!info && info.error().code == ec::unknown_topic) return out;
   PESSOA_TRY(out.topic, std::move(info));
-  const auto warn = [&out](const std::string& text) { out.warnings.push_back(text); };
-  PESSOA_TRY(auto found, schemas::find_topic_columns(*cluster_, topic, nullptr, warn));
+  PESSOA_TRY(auto found, schemas::find_topic_columns(*cluster_, topic, nullptr));
   auto registered = find_schema(topic, found);
   if (!registered) {
     schemas_.reset();

@@ -9,7 +9,6 @@ namespace pessoa::connect {
 struct input_description {
   std::optional<types::record_description> records;
   std::optional<client::topic_info> topic; // as it was just before; none: it does not exist
-  notes warnings;
   std::string publisher;
   bool is_from_registry = false;
 };

@@ -138,17 +138,10 @@ private:
   using optional_encoder = std::optional<pessoa::registry::record_encoder>;
   using encoders = schemas::topic_encoders;
 
-  // A conversion has no access to the connector's log, which is standard error.
-  [[nodiscard]] pessoa::registry::warning_handler warning_printer() const {
-    return [name = of_.connector](const std::string& text) {
-      print_to_stderr(joined(name, ": warning: ", text));
-    };
-  }
-
   result<void> open() {
     if (source_) return {};
     PESSOA_TRY(source_, open_registry(of_.other, cluster_));
-    decoder_ = std::make_unique<pessoa::registry::record_decoder>(source_, warning_printer());
+    decoder_ = std::make_unique<pessoa::registry::record_decoder>(source_);
     return {};
   }
 

@@ -6,21 +6,29 @@
 #include "services/connect/runtime/keyed_sink.hpp"
 
 #include <functional>
+#include <ranges>
 #include <string>
 
 namespace pessoa::connect {
 
 namespace {
 
-error kept_keys(const std::string& connector, const client::missed_deletions& missed,
-                const std::string& emptying) {
-  auto remedy =
-      joined("for an exact copy, stop the sink, ", emptying, ", and run: ", reset_command(connector));
+// `emptying` is empty for a destination that only appends.
+error lacks_deletions(const std::string& connector, const client::missed_deletions& missed,
+                      const std::string& emptying) {
+  std::vector<std::string> remedies;
+  if (!emptying.empty())
+    remedies.push_back(
+        joined("for an exact copy, stop the sink, ", emptying, ", and run: ", reset_command(connector)));
   if (missed.is_certain)
-    remedy += joined("; to go on with those keys instead: ",
-                     command_for("group seek", state_topic_of(connector), "--accept-missed-deletions"),
-                     "; a topic without a delete.retention.ms of its own waits for the sink");
-  return blocked(to_string(missed) + ", so the destination may keep deleted keys", remedy);
+    remedies.push_back(
+        joined(emptying.empty() ? "to go on without them, stop the sink and run: "
+                                : "to go on with those keys instead: ",
+               command_for("group seek", state_topic_of(connector), "--accept-missed-deletions"),
+               "; a topic without a delete.retention.ms of its own waits for the sink"));
+  return blocked(joined(to_string(missed), emptying.empty() ? ", so the destination lacks those deletions"
+                                                            : ", so the destination may keep deleted keys"),
+                 remedies | std::views::join_with(std::string_view{"; "}) | std::ranges::to<std::string>());
 }
 
 } // namespace
@@ -51,12 +59,10 @@ routine<void> judge_missed_deletions(context& shared, std::shared_ptr<sink> dest
     return destination->how_to_empty(*partition);
   };
   PESSOA_AWAIT_TRY(const auto emptying, shared.call<std::string>(ask));
-  const auto why = kept_keys(shared.of().name, missed, emptying);
-  if (missed.is_certain && !emptying.empty()) co_return why;
-  sink_events told;
-  told.warnings.push_back(emptying.empty() ? to_string(missed) + ", so the destination lacks those deletions"
-                                           : why.message + "; " + why.hint);
-  shared.report(told);
+  const auto why = lacks_deletions(shared.of().name, missed, emptying);
+  if (missed.is_certain) co_return why;
+  // The offset has no mark, as after --accept-missed-deletions.
+  shared.report({.warnings = {why.hint.empty() ? why.message : why.message + "; " + why.hint}});
   co_return result<void>{};
 }
 
@@ -73,8 +79,7 @@ result<void> check_lost_input(const std::string& connector, const client::positi
                                       "--partition", at.partition, "--to", verdict.from)));
   if (verdict.is != deletions_missed || destination == nullptr) return {};
   PESSOA_TRY(const auto rows, find_rows_of_topic(*destination, partition, partition.topic.id));
-  if (rows.emptying_all.empty()) return {};
-  return kept_keys(connector, {at, verdict.from, verdict.to, true}, rows.emptying_all);
+  return lacks_deletions(connector, {at, verdict.from, verdict.to, true}, rows.emptying_all);
 }
 
 } // namespace pessoa::connect

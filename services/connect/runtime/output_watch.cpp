@@ -67,15 +67,9 @@ routine<bool> output_watch::is_lost(watched& topic, client::topic_partition at, 
   }
   const auto checked = topic.checked_epochs.find(at.partition);
   if (checked != topic.checked_epochs.end() && (epoch < 0 || epoch == checked->second)) co_return false;
-  PESSOA_AWAIT(const auto fate, client::check_write(context_.cluster, at, receipt));
-  // Earlier releases needed no right to read, and their connectors go on without it.
-  if (!fate && fate.error().code != ec::topic_denied) co_return fate.error();
-  if (!fate)
-    context_.options.log(joined("warning: this user may not read topic ", at.topic,
-                                ", so a loss of records in partition ", at.partition, " can go unnoticed"));
+  PESSOA_AWAIT_TRY(const auto fate, client::check_write(context_.cluster, at, receipt));
   topic.checked_epochs[at.partition] = epoch;
-  const bool is_gone = fate.ok() && *fate == client::write_fate::lost;
-  co_return is_gone;
+  co_return fate == client::write_fate::lost;
 }
 
 routine<std::vector<output_watch::loss>> output_watch::find_losses() {
@@ -106,6 +100,9 @@ void output_watch::add_records(std::vector<client::record>& to, cut_writer& cuts
     if (const auto open = std::exchange(topic.open, nullptr)) {
       const std::lock_guard lock{open->mutex};
       for (const auto& [partition, range] : open->ranges) {
+        const auto before = topic.committed.receipts.find(partition);
+        PESSOA_ASSERT(before == topic.committed.receipts.end() || before->second.offset < range.first, name,
+                      partition);
         topic.committed.receipts[partition] = range.last;
         topic.checked_epochs[partition] = range.last.epoch;
         topic.is_changed = true;

@@ -24,6 +24,17 @@ std::string position_or_empty(const positions& stored, std::string_view prefix, 
   return found == stored.end() ? "" : found->second;
 }
 
+// Release 0.6 went on after a replacement, and stored that.
+result<void> check_stored_replacement(const std::string& connector, const positions& stored,
+                                      const std::string& topic) {
+  if (position_or_empty(stored, replacement_warning_prefix, topic).empty()) return {};
+  return blocked(
+      joined("topic ", topic,
+             " was deleted and created again, and the destination may have rows of the former topic"),
+      joined("for an exact copy, stop the sink, empty its destination, and run: ", reset_command(connector),
+             "; to go on with those rows instead: ", command_for("connect acknowledge FILE", connector)));
+}
+
 result<std::optional<error>> find_stale_copy(const std::string& connector, sink& to,
                                              const sink_partition& partition, const std::string& former_id) {
   PESSOA_TRY(const auto rows, find_rows_of_topic(to, partition, former_id));
@@ -137,11 +148,11 @@ client::record input_record(const definition& of, const client::topic_info& topi
 routine<void> judge_replaced_input(context& shared, std::shared_ptr<sink_share> share,
                                    std::shared_ptr<const sink_partition> partition) {
   const auto& topic = partition->topic;
-  sink_events told;
-  if (auto earlier = position_or_empty(share->marks, replacement_warning_prefix, topic.name);
-      !earlier.empty())
-    told.warnings.push_back(std::move(earlier));
-  shared.report(told);
+  if (!position_or_empty(share->marks, replacement_warning_prefix, topic.name).empty()) {
+    PESSOA_AWAIT_TRY(const auto now, read_state(shared));
+    PESSOA_CO_CHECK(check_stored_replacement(shared.of().name, now.positions, topic.name));
+    share->marks.erase(joined(replacement_warning_prefix, topic.name));
+  }
   while (share->is_judging_input)
     PESSOA_AWAIT_CHECK(shared.cluster.yield(client::buffer_pause));
   const auto id = tracked_id(shared.of(), topic);
@@ -155,9 +166,8 @@ routine<void> judge_replaced_input(context& shared, std::shared_ptr<sink_share> 
 void check_replaced_input(const std::string& connector, const stored_state& stored, sink& destination,
                           const sink_partition& partition, check_report& report) {
   const auto& topic = partition.topic;
-  if (auto earlier = position_or_empty(stored.positions, replacement_warning_prefix, topic.name);
-      !earlier.empty())
-    report.notes.push_back(std::move(earlier));
+  if (const auto settled = check_stored_replacement(connector, stored.positions, topic.name); !settled)
+    report.problems.push_back(settled.error());
   const auto former_id = replaced_id(stored.positions, topic);
   if (former_id.empty()) return;
   const auto stale =

@@ -11,7 +11,7 @@ namespace pessoa::connect {
 routine<void> judge_replaced_input(context& shared, std::shared_ptr<sink_share> share,
                                    std::shared_ptr<const sink_partition> partition);
 
-// Adds that error or warning to the report, and changes nothing. Requires: the sink was checked without a problem.
+// Adds that error to the report, and changes nothing. Requires: the sink was checked without a problem.
 void check_replaced_input(const std::string& connector, const stored_state& stored, sink& destination,
                           const sink_partition& partition, check_report& report);
 

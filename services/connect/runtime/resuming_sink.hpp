@@ -1,12 +1,12 @@
-// A sink whose destination stores no offsets, and that must know whether it is new there.
+// A sink that must know whether it is new, also where its destination has no offsets.
 #pragma once
-
-#include "pessoa/connect/connector.hpp"
 
 namespace pessoa::connect {
 
-class resuming_sink : public sink {
+// A second base class of such a sink.
+class resuming_sink {
 public:
+  virtual ~resuming_sink() = default;
   // Before each opening. `resumes`: the group has passed records that the topic still has, in any partition.
   virtual void set_resumes(bool resumes) = 0;
 };

@@ -37,9 +37,7 @@ result<bool> row_index::poll() {
   if (read) return true;
   // Retention may pass the reader, which is no reason to wait for a person.
   if (read.error().code == ec::offset_out_of_range) return unavailable(read.error().message);
-  if (read.error().code != ec::topic_denied) return read.error();
-  step_.lacks_history = true;
-  return true;
+  return read.error();
 }
 
 void row_index::compare(source_record& row) {

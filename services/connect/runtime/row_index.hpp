@@ -18,7 +18,7 @@ public:
   row_index(const row_index&) = delete;
   row_index& operator=(const row_index&) = delete;
 
-  // True once, when the topic has been read. If the user may not read it, every row may be a repeated one.
+  // True once, when the topic has been read.
   result<bool> poll();
   // Gives a repeated row its header, or lets it only mark its key.
   void compare(source_record& row);

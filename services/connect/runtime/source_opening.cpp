@@ -65,6 +65,7 @@ routine<int64_t> source_runner::check_state(session& at) {
 
 // The id comes second, because the doubt is raised only while another one is stored. Requires: no open transaction.
 routine<void> source_runner::stop_in_doubt(session& at, error why) {
+  PESSOA_ASSERT(!at.commit_due, name());
   const auto stored = encode_doubt(why);
   std::vector<client::record> records;
   records.push_back(position_record(number_, doubt_key(why.message, true), stored));

@@ -69,15 +69,15 @@ uint64_t transform_batch(const definition& of, source_batch& batch, int64_t now_
   return filtered;
 }
 
-result<uint64_t> select_batch(const definition& of, bool has_tables, topic_descriptions& changed,
-                              source_batch& batch, int64_t now_ms) {
+result<uint64_t> select_batch(const definition& of, bool has_tables, bool is_first_run,
+                              topic_descriptions& changed, source_batch& batch, int64_t now_ms) {
   PESSOA_CHECK(of.selection->open_outputs(batch, has_tables, changed));
   std::set<std::string> topics;
   for (const auto& each : batch.records)
     topics.insert(each.topic);
   const auto filtered = transform_batch(of, batch, now_ms);
   for (const auto& topic : topics)
-    PESSOA_CHECK(of.selection->check_names(topic));
+    PESSOA_CHECK(of.selection->check_names(topic, is_first_run));
   return filtered;
 }
 
@@ -226,6 +226,7 @@ pending<source_runner::read_batch> source_runner::read(const session& at) {
   const auto bytes =
       std::min<size_t>(options.memory_bytes / 16 / static_cast<size_t>(options.of->tasks), 1 << 20);
   return context_.call<read_batch>([from = at.from, of = options.of, bytes, wait = options.commit_interval,
+                                    is_first_run = !at.had_positions,
                                     now = context_.cluster.core()->wall()]() -> result<read_batch> {
     read_batch out;
     PESSOA_TRY(out.batch, (*from)->read(bytes, wait));
@@ -236,8 +237,8 @@ pending<source_runner::read_batch> source_runner::read(const session& at) {
       out.obstacle = obstructed->obstacle();
     if (auto* reading = dynamic_cast<reading_source*>(from->get())) out.offsets = reading->take_offsets();
     if (of->selection) {
-      PESSOA_TRY(out.filtered,
-                 select_batch(*of, (*from)->takes_snapshots(), out.descriptions, out.batch, now.value()));
+      PESSOA_TRY(out.filtered, select_batch(*of, (*from)->takes_snapshots(), is_first_run, out.descriptions,
+                                            out.batch, now.value()));
     } else if (of->transform) {
       out.filtered = transform_batch(*of, out.batch, now.value());
     }
@@ -317,6 +318,7 @@ routine<void> source_runner::replace_index(session& at, const index_step& step) 
   // The sweep of an abandoned snapshot would delete rows that the index has.
   if (at.sweep && !at.sweep->is_marking(step.topic)) at.sweep.reset();
   PESSOA_AWAIT_CHECK(commit(at));
+  PESSOA_ASSERT(!at.commit_due, step.topic);
   at.index = std::make_unique<row_index>(context_.cluster, step, context_.of().changes_keys);
   co_return result<void>{};
 }
@@ -342,6 +344,7 @@ routine<void> source_runner::start_sweep(session& at, const sweep_step& step) {
     co_return unavailable("the connector has asked for a sweep of topic " + step.topic
                           + " without marking it");
   PESSOA_AWAIT_CHECK(commit(at));
+  PESSOA_ASSERT(!at.commit_due, step.topic);
   at.sweep->start(step);
   co_return result<void>{};
 }
@@ -396,12 +399,7 @@ routine<void> source_runner::ensure_topic_for(session& at, const source_batch& b
   if (at.tables && !found.created && at.written_ids[name] != info.id) {
     captured_rows earlier;
     const auto& writers = earlier.writers;
-    PESSOA_AWAIT(const auto read, survey_rows(context_, found.topic, earlier));
-    // Earlier releases needed no right to read, and their connectors go on without it.
-    if (!read && read.error().code != ec::topic_denied) co_return read;
-    if (!read && !is_owner)
-      context_.options.log(joined("warning: this user may not read topic ", name,
-                                  ", so another source that writes it can go unnoticed"));
+    PESSOA_AWAIT_CHECK(survey_rows(context_, found.topic, earlier));
     if (!is_owner) PESSOA_AWAIT_CHECK(check_sole_source(context_, name, info.id, writers));
     if (!at.had_positions && !writers.empty()) {
       at.positions[joined(refill_prefix, name)] = earlier_rows_request;
@@ -435,7 +433,7 @@ routine<void> source_runner::ensure_topic_for(session& at, const source_batch& b
     at.has_new_ids = true;
     // A snapshot compares its rows with those that the topic has.
     if (doubt && !at.tables) {
-      if (at.commit_due) PESSOA_AWAIT_CHECK(at.writer.abort());
+      if (std::exchange(at.commit_due, std::nullopt)) PESSOA_AWAIT_CHECK(at.writer.abort());
       PESSOA_AWAIT_CHECK(stop_in_doubt(at, *doubt));
     }
   }

@@ -20,7 +20,9 @@ cut_gate staging::make_gate(std::string owner) {
 }
 
 void staging::note_staged(const client::topic_partition& at, int64_t next, const record_counts& counts) {
-  progress_.at(at).staged = next;
+  auto& progress = progress_.at(at);
+  PESSOA_ASSERT(next >= progress.durable, to_string(at), next, progress.durable);
+  progress.staged = next;
   uncommitted_.written += counts.written;
   uncommitted_.filtered += counts.filtered;
   uncommitted_.bad += counts.bad;
@@ -36,9 +38,12 @@ void staging::end_generation(const error& why) {
   context_.cluster.step_within(duration::zero());
 }
 
-staging::commit_content staging::begin_commit() { return {progress_, std::exchange(uncommitted_, {})}; }
+staging::commit_content staging::begin_commit() {
+  return {generation_, progress_, std::exchange(uncommitted_, {})};
+}
 
 void staging::end_commit(const commit_content& stored) {
+  PESSOA_ASSERT(stored.generation == generation_, stored.generation, generation_);
   for (const auto& [at, then] : stored.progress)
     progress_.at(at).durable = then.staged;
   context_.count(stored.counts);

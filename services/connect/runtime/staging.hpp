@@ -39,6 +39,7 @@ protected:
     int64_t durable = 0, staged = 0;
   };
   struct commit_content {
+    uint64_t generation = 0;
     std::map<client::topic_partition, partition_progress> progress;
     record_counts counts;
   };

@@ -184,6 +184,7 @@ routine<void> topic_staging::advance(uint64_t generation) {
 
 routine<void> topic_staging::commit(uint64_t generation) {
   PESSOA_CO_CHECK(check(generation));
+  PESSOA_ASSERT(may_commit(), topic_);
   if (!call_) call_.emplace(run_commit());
   PESSOA_AWAIT_CHECK(finish_call());
   co_return check(generation);

@@ -48,7 +48,7 @@ public:
   // A worker that ends before its sample of a topic is full warns then.
   ~connector_selection() override {
     for (auto& [name, topic] : topics_)
-      if (!topic.records.find_misspelling()) warn(topic.records.take_warnings(true));
+      if (!topic.records.find_misspelling(topic.refuses_unknown_names())) warn(topic.take_warnings(true));
   }
 
   void keep_former_results() override { keeps_former_results_ = true; }
@@ -61,14 +61,16 @@ public:
     if (!statement.filters || statement.read_as == reading::changes || topic->deletes_unmatched) return {};
     const auto quoted_name = '"' + info.name + '"';
     if (topic->is_table)
-      warn({joined("the destination only appends, so it does not learn that a row of ", info.name,
-                   " has stopped matching WHERE; if that is meant, write FROM changes(", quoted_name, ")")});
-    else if (deletes)
-      warn({joined("topic ", info.name,
-                   " is not compacted, so a record that fails WHERE deletes no earlier one with its key; "
-                   "write FROM latest(",
-                   quoted_name, ") if it should, or FROM changes(", quoted_name, ") if not")});
-    return {};
+      return blocked(joined("the destination only appends, so it would not learn that a row of ", info.name,
+                            " has stopped matching WHERE"),
+                     joined("to append each version that matches, write FROM changes(", quoted_name,
+                            "); to get deletions too, filter in a view, and let the sink read its output"));
+    if (!deletes || !rules_.updates_rows) return {};
+    return blocked(
+        joined("topic ", info.name,
+               " is not compacted, so a record that fails WHERE would leave an earlier row with its key"),
+        joined("write FROM latest(", quoted_name, ") if it should delete that row, or FROM changes(",
+               quoted_name, ") if not"));
   }
 
   // A writer publishes a description, or registers a schema, before the records that need it.
@@ -81,8 +83,9 @@ public:
     }
     auto unmet = schemas ? find_other_schemas(read, topic.met_schemas) : schema_names{};
     if (topic.columns_digest == info.columns_digest && unmet.empty()) return {};
-    auto found = schemas::find_topic_columns(cluster_, name, schemas.get(),
-                                             [this](const std::string& text) { warn({text}); });
+    auto found = schemas::find_topic_columns(cluster_, name, schemas.get());
+    if (!found && !pessoa::registry::is_outage(found.error()))
+      return blocked(found.error().message, found.error().hint);
     if (!found)
       return unavailable(
           joined("the description of topic ", name, " cannot be read: ", found.error().message));
@@ -126,10 +129,11 @@ public:
     return topic.deletes_unmatched ? topic.records.deletion_of_bad(record) : std::nullopt;
   }
 
-  result<void> check_names(const std::string& name) override {
+  result<void> check_names(const std::string& name, bool is_first_run) override {
     auto& topic = topics_.at(name);
+    topic.is_first_run = is_first_run;
     PESSOA_CHECK(refuse_misspelling(name, topic));
-    warn(topic.records.take_warnings(false));
+    warn(topic.take_warnings(false));
     return {};
   }
 
@@ -145,7 +149,7 @@ public:
     shown.push_back(joined("select passes ", tried.passed, " of the first ", tried.records,
                            " records of topic ", info.name,
                            tried.bad > 0 ? joined(", and finds ", tried.bad, " bad") : ""));
-    for (const auto& list : {tried.lines, topic->records.take_warnings(true)})
+    for (const auto& list : {tried.lines, topic->take_warnings(true)})
       shown.insert(shown.end(), list.begin(), list.end());
     return {};
   }
@@ -159,12 +163,19 @@ private:
     explicit open_topic(select_statement statement) : records(std::move(statement)) {}
     topic_selection records;
     std::string id; // empty for a source, whose records are not in the topic yet
-    bool is_table = false, deletes_unmatched = false;
+    bool is_table = false, deletes_unmatched = false, is_first_run = false;
     std::optional<client::scan> ahead; // kept while a name is missing, so that a retry reads only new records
     std::set<std::string> read_columns; // see sql::read_columns::to_record
     // -- of a sink, when it last looked for the description ---
     std::optional<uint64_t> columns_digest;
     schema_names met_schemas;
+
+    notes take_warnings(bool at_end) { return records.take_warnings(at_end, !refuses_unknown_names()); }
+    // A source that goes on cannot look at the records that it has sent before.
+    [[nodiscard]] bool refuses_unknown_names() const {
+      const auto& described = records.statement().values->sources.front().description;
+      return !id.empty() || is_first_run || (described && !described->is_open);
+    }
   };
 
   struct preview {
@@ -304,22 +315,23 @@ private:
   // As in a query that ends, the name is right if any record of the topic has it.
   result<void> refuse_misspelling(const std::string& name, open_topic& topic) {
     auto& records = topic.records;
-    if (!records.find_misspelling()) return {};
+    const auto find = [&] { return records.find_misspelling(topic.refuses_unknown_names()); };
+    if (!find()) return {};
     if (!topic.id.empty()) {
       const auto read = read_while(
-          name, topic.ahead, [&] { return records.find_misspelling().has_value(); },
+          name, topic.ahead, [&] { return find().has_value(); },
           [&](const client::received& record) { records.look_at(record); });
-      if (!read || !records.find_misspelling()) topic.ahead.reset();
+      if (!read || !find()) topic.ahead.reset();
       PESSOA_CHECK(read);
     }
-    const auto wrong = records.find_misspelling();
+    const auto wrong = find();
     if (!wrong) return {};
-    return blocked(joined("select reads ", wrong->written, ", which no record ",
-                          topic.id.empty() ? "for" : "of", " topic ", name, " has, but some have ",
-                          wrong->found),
-                   joined("write ", wrong->found,
-                          "; or, if the absent field is meant, also test it with IS NULL; then restart the "
-                          "worker"));
+    const bool is_unknown = wrong->found.empty();
+    return blocked(
+        joined("select reads ", wrong->written, ", which no record ", topic.id.empty() ? "for" : "of",
+               " topic ", name, " has", is_unknown ? wrong->others : ", but some have " + wrong->found),
+        joined(is_unknown ? "correct the name" : "write " + wrong->found,
+               "; or, if the absent field is meant, also test it with IS NULL; then restart the worker"));
   }
 
   selection_rules rules_;

@@ -11,6 +11,7 @@ struct selection_rules {
   std::map<std::string, std::string> texts = {}; // by the topic of FROM; the empty name stands for all topics
   types::time_zone zone = {};
   bool identifies_by_key = false; // the destination keeps one row for each key, whatever the topic's policy
+  bool updates_rows = false;      // a record replaces a row there, unless the destination only appends
 };
 
 // Requires: the texts compile.

@@ -109,7 +109,8 @@ void read_select(settings& given, definition& into) {
                    R"(_key.id AS _key WHERE land = 'PT'")");
   selection_rules rules{.connector = into.name,
                         .zone = read_time_zone(given),
-                        .identifies_by_key = into.type == "sink elasticsearch"};
+                        .identifies_by_key = into.type == "sink elasticsearch",
+                        .updates_rows = into.type == "sink elasticsearch" || into.type == "sink postgres"};
   const auto all = compile_all(given, rules.zone);
   refuse_misfits(given, into, all);
   const auto texts = given.texts(select_key);

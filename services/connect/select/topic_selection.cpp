@@ -104,9 +104,9 @@ std::optional<key_and_value> topic_selection::deletion_of_bad(const client::rece
   return deletion ? std::move(*deletion) : std::nullopt;
 }
 
-std::optional<sql::misspelling> topic_selection::find_misspelling() const {
+std::optional<sql::misspelling> topic_selection::find_misspelling(bool with_unknown) const {
   for (const auto& each : readers_)
-    for (const auto& found : each.applied.misspellings())
+    for (const auto& found : each.applied.misspellings(with_unknown))
       if (!each.ahead.has_found(found.slot)) return found;
   return std::nullopt;
 }
@@ -121,11 +121,10 @@ void topic_selection::look_at(const client::received& record) {
   }
 }
 
-notes topic_selection::take_warnings(bool at_end) {
+notes topic_selection::take_warnings(bool at_end, bool of_names) {
   notes out;
   for (auto& each : readers_)
-    for (auto& warning : each.applied.take_warnings(at_end))
-      out.push_back(std::move(warning));
+    if (of_names) out.append_range(each.applied.take_warnings(at_end));
   if (statement_.values->zone.take_notice())
     out.emplace_back("a time without a zone is read as UTC; set time_zone to choose a zone");
   return out;

@@ -20,12 +20,13 @@ public:
   // None if the record has no row, or if its key is what fails.
   std::optional<key_and_value> deletion_of_bad(const client::received& record);
 
-  // A name that no record has had, while an applied one has had a similar name.
-  [[nodiscard]] std::optional<sql::misspelling> find_misspelling() const;
+  // A name that no record has had, while an applied one has had a similar name; `with_unknown`: or any other.
+  [[nodiscard]] std::optional<sql::misspelling> find_misspelling(bool with_unknown) const;
   // Notes the names of a record that is not applied.
   void look_at(const client::received& record);
 
-  notes take_warnings(bool at_end);
+  // `of_names`: also of those that the first records lack.
+  notes take_warnings(bool at_end, bool of_names);
   [[nodiscard]] const select_statement& statement() const { return statement_; }
 
 private:

@@ -82,7 +82,7 @@ void check_versions(import_source& source) {
       source.obstacles.push_back(
           describe(key)
           + " has a rule set, which may encrypt fields, and Pessoa has none: delete it permanently there");
-    if (present.has_metadata) source.warnings.push_back(describe(key) + " loses its metadata");
+    if (present.has_metadata) source.losses.push_back("the metadata of " + describe(key));
     if (!has_schema({source.state, cache}, present.id, with_reference_ids(present.schema, source.topic))) {
       const auto first = source.state.versions_with_id(present.id, true).front();
       source.obstacles.push_back(joined("id ", present.id, " has two schemas, in ",
@@ -100,7 +100,7 @@ void check_configs(import_source& source) {
           describe(subject)
           + " has a rule set, which may encrypt fields, and Pessoa has none: remove it there");
     for (const auto& name : config.other_settings)
-      source.warnings.push_back(describe(subject) + " loses its setting " + name);
+      source.losses.push_back(joined("the setting ", name, " of ", describe(subject)));
   }
 }
 
@@ -150,15 +150,10 @@ private:
     const bool is_needed = source_.state.is_in_use(id);
     if (store_.state.schemas().contains(id)) {
       if (has_schema(store_, id, schema)) return;
-      if (is_needed)
-        plan_.obstacles.push_back(
-            joined("id ", id,
-                   " has another schema here, and records name schemas by id: import into a cluster "
-                   "that has not registered schemas of its own"));
-      else
-        plan_.warnings.push_back(
-            joined("id ", id,
-                   " was deleted there, and has another schema here: old records with it would be misread"));
+      plan_.obstacles.push_back(
+          joined("id ", id, is_needed ? "" : " was deleted there, and",
+                 " has another schema here, and records name schemas by id: import into a "
+                 "cluster that has not registered schemas of its own"));
       return;
     }
     put_schema next{id, schema, id_origin::imported, source_.source_cluster};
@@ -206,7 +201,7 @@ private:
 import_source::import_source(const foreign_topic& folded) : topic(folded), state(state_of(folded)) {
   check_versions(*this);
   check_configs(*this);
-  if (topic.has_associations()) warnings.emplace_back("associations are left out");
+  if (topic.has_associations()) losses.emplace_back("associations");
   schema_cache cache;
   for (const auto& each : state.schemas())
     if (state.is_in_use(each.first))

@@ -15,6 +15,7 @@ struct import_source {
   const foreign_topic& topic;
   store_state state;
   std::vector<std::string> obstacles; // no store can take it
+  std::vector<std::string> losses;    // its parts that no store has a place for
   std::vector<std::string> warnings;
   uint32_t source_cluster = 0; // see put_schema
 };

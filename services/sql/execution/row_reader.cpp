@@ -261,9 +261,8 @@ bool row_reader::is_absence_expected(size_t slot) const {
 // An array may be shorter, and coalesce tests for NULL.
 bool row_reader::is_unknown(size_t slot) const {
   const auto& absent = source_.fields[slot];
-  return refuses_unknown_names_ && absent.described == nullptr && !absent.has_alternative
-         && !absent.path.empty() && !absent.path.back().index
-         && (records_ > 0 || is_undescribed(source_, absent));
+  return absent.described == nullptr && !absent.has_alternative && !absent.path.empty()
+         && !absent.path.back().index && (records_ > 0 || is_undescribed(source_, absent));
 }
 
 std::string row_reader::list_other_names(size_t slot) const {
@@ -286,14 +285,17 @@ void row_reader::check_hidden_members() const {
           "to group by the alias, write its position; to group by the member, choose another alias"};
 }
 
-std::vector<misspelling> row_reader::misspellings() const {
+std::vector<misspelling> row_reader::misspellings(bool with_unknown) const {
+  const auto is_refused = [&](size_t slot) {
+    return (refuses_unknown_names_ || with_unknown) && is_unknown(slot);
+  };
   std::vector<misspelling> out;
   for (size_t slot = 0; slot < found_.size(); ++slot) {
     const auto& each = source_.fields[slot];
     const bool is_described = find_meant_path(source_, each).has_value();
     if (is_former_column(slot)
             ? refuses_unknown_names_ || (source_.is_table && is_described)
-            : !found_[slot] && (!similar_[slot].empty() || is_unknown(slot)) && !is_absence_expected(slot))
+            : !found_[slot] && (!similar_[slot].empty() || is_refused(slot)) && !is_absence_expected(slot))
       out.push_back({slot, spell_member(each.from, each.path), similar_[slot], is_former_column(slot),
                      is_described, list_other_names(slot)});
   }

@@ -79,8 +79,9 @@ public:
   [[nodiscard]] bool may_have(size_t slot) const {
     return found_[slot] || (records_ == 0 && source_.fields[slot].use.is_in_using);
   }
-  // Without those that the statement tests for NULL, or names in both spellings.
-  [[nodiscard]] std::vector<misspelling> misspellings() const;
+  // Without those that the statement tests for NULL, or names in both spellings. `with_unknown`: also those without a similar
+  // name, which a plan with a tree or samples always gets.
+  [[nodiscard]] std::vector<misspelling> misspellings(bool with_unknown = false) const;
   // Throws query_failure.
   void check_forms() const { checks_.finish(); }
 

@@ -9,6 +9,7 @@
 #include "services/sql/values/cell_type.hpp"
 
 #include <algorithm>
+#include <ranges>
 
 namespace pessoa::sql {
 
@@ -17,6 +18,8 @@ namespace {
 using type_uses = std::map<std::string, type_record::use>;
 
 // -- the uses of a plan ---
+
+constexpr const char* defaults_word = "; defaults ";
 
 // These words are stored. Types with the same one give equal values the same key.
 type_record::use use_of(const types::data_type* type, bool is_ordered) {
@@ -62,7 +65,7 @@ type_record::use use_of(const source_plan& source, const field& member) {
     if (const auto* outermost = source.description->find(member.path.front().name);
         outermost != nullptr && (outermost->default_json != "null" || has_defaults(outermost->type.parts)))
       append_defaults(defaults, *outermost);
-  if (!defaults.empty()) out.form += "; defaults " + digest_of(defaults);
+  if (!defaults.empty()) out.form += defaults_word + digest_of(defaults);
   return out;
 }
 
@@ -174,7 +177,8 @@ client::error refuse_change(const earlier_run& earlier, const plan& next, const 
              "the description of a source no longer fits the stored state: ", name,
              before == now ? " was stored under labels that have since been renamed, removed or reordered"
                            : joined(" was stored for ", words(before), ", and now has ", words(now))),
-      "restore the former description; or start over with: " + earlier.reset_commands}
+      joined(before.empty() ? "remove the" : "restore the former",
+             " description; or start over with: ", earlier.reset_commands)}
       .why;
 }
 
@@ -206,18 +210,25 @@ std::shared_ptr<const plan> with_stored_definitions(const earlier_run& earlier, 
   return out;
 }
 
+// No record shows the order of an enum, or a default.
+bool needs_description(const type_record& of) {
+  return std::ranges::any_of(of.columns | std::views::values, [](const type_record::use& each) {
+    return !each.labels.empty() || each.form.contains(defaults_word);
+  });
+}
+
 client::result<std::shared_ptr<const plan>>
 plan_with_stored_types(const earlier_run& earlier, const statement& parsed, plan_options options) {
   auto next = make_plan(parsed, options);
   if (next ? !type_changes{*earlier.types, **next}.any() : earlier.had_other_statement) return next;
   if (!earlier.has_committed()) return next;
+  if (next && needs_description(type_record::of(**next))) return check_changes(earlier, std::move(*next));
   for (const auto& [topic, description] : options.descriptions)
     if (!earlier.types->typed_topics.contains(topic)) {
       options.untyped_topics.insert(topic);
       options.warnings.push_back(
           joined("the query began before topic ", topic,
-                 " had a description, so it goes on guessing the types of its columns: enums sort as text, "
-                 "and defaults do not apply; ",
+                 " had a description, so it goes on with the types that its records show; ",
                  next ? "to use the description, start over with: " + earlier.reset_commands
                       : "the description refuses the statement, as its SELECT alone will show"));
     }

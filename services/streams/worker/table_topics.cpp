@@ -9,13 +9,13 @@
 
 namespace pessoa::streams {
 
-void warn_of_retention(const client::topic_info& table, const settings& options) {
-  if (client::has_retention(table))
-    options.log(joined(
-        "warning: retention deletes old rows of topic ", table.name,
-        " without a tombstone, so the results may keep rows that it no longer has, and lose them when it is "
-        "read again, as after a change of the statement; to keep the rows: ",
-        command_for("topic alter", table.name, "-c cleanup.policy=compact")));
+result<void> check_no_retention(const client::topic_info& table) {
+  if (!client::has_retention(table)) return {};
+  return client::with_remedy(
+      ec::invalid_config,
+      joined("retention deletes old rows of topic ", table.name,
+             " without a tombstone, so the results would keep rows that it no longer has"),
+      "to keep the rows: " + command_for("topic alter", table.name, "-c cleanup.policy=compact"));
 }
 
 routine<client::known_topic> grow_changelog(cluster_access& cluster, const stage& of, int32_t partitions,

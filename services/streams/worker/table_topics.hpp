@@ -10,8 +10,8 @@
 
 namespace pessoa::streams {
 
-// Warns if retention can delete rows of the table.
-void warn_of_retention(const client::topic_info& table, const settings& options);
+// Error: invalid_config, if retention can delete rows of the table.
+result<void> check_no_retention(const client::topic_info& table);
 
 // Gives the changelog of a stage's rows at least this many partitions, after its input has gained some. The arguments
 // outlive the routine.

@@ -70,12 +70,12 @@ public:
     for (const auto& each : plan_.stages)
       for (const auto& input : each.inputs)
         if (!each.has_rows && reads_table_again(input)) PESSOA_AWAIT_CHECK(check_lost_offsets(input.topic));
+    for (const auto& [name, topic] : layout_.topics)
+      if (is_table(name)) PESSOA_CO_CHECK(check_no_retention(topic.info));
     PESSOA_AWAIT_CHECK(delete_forgotten());
     client::record_writer writer{cluster_};
     PESSOA_AWAIT_CHECK(writer.write(record_topic, recorded_.changes_to(wanted_)));
     report_new_names();
-    for (const auto& [name, topic] : layout_.topics)
-      if (is_table(name)) warn_of_retention(topic.info, options_);
     co_return layout_;
   }
 

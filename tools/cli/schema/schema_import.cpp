@@ -19,7 +19,7 @@ using registry::store_view;
 
 struct import_options : schema_verb_options {
   std::string topic;
-  bool dry_run = false, skip_invalid = false, partial = false;
+  bool dry_run = false, skip_invalid = false, skip_unsupported = false, partial = false;
 };
 
 client::error stopped(std::string why, std::string remedy) {
@@ -191,6 +191,9 @@ int import_schemas(program::console& term, const import_options& o) {
   if (!summary && summary.error().code == registry::refusal_code::id_mismatch)
     return refuse(summary.error().message, "resolve them, and repeat this");
   if (!summary) return fail(term, summary.error());
+  if (!source.losses.empty() && !o.skip_unsupported)
+    return refuse("Pessoa's registry has no place for:" + as_list(source.losses),
+                  "--skip-unsupported imports the schemas without that");
   if (!summary->warnings.empty())
     term.warn("not all can be taken over as it is:" + as_list(summary->warnings));
   if (const auto done = o.dry_run ? outcome<>{} : carry_out(store, source, *summary); !done) {
@@ -215,6 +218,8 @@ void add_schema_import(program::command schema, program::invocation& inv) {
   add_topic_name(verb, o->topic);
   verb.add_flag("--dry-run", o->dry_run, "Check and count, but write nothing");
   verb.add_flag("--skip-invalid", o->skip_invalid, "Leave out records that are not understood");
+  verb.add_flag("--skip-unsupported", o->skip_unsupported,
+                "Leave out metadata, aliases, compatibility groups and policies, and associations");
   verb.add_flag("--partial", o->partial,
                 "Import a topic that has lost its first records; the status is then 1");
 }

@@ -30,8 +30,7 @@ struct columns_options {
 client::result<schemas::column_report> read_report(program::console& term, const columns_options& o,
                                                    const client::cluster& cluster) {
   PESSOA_TRY(const auto schemas, schemas::open_schemas(o.registry, cluster, term));
-  return schemas::read_column_report(cluster, o.name, schemas.get(),
-                                     [&term](const std::string& text) { term.warn(text); });
+  return schemas::read_column_report(cluster, o.name, schemas.get());
 }
 
 int show_columns(program::console& term, const columns_options& o, const client::cluster& cluster) {

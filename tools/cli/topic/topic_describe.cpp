@@ -84,8 +84,7 @@ schemas::column_report read_columns_if_allowed(program::console& term, const cli
   const bool has_store = store && !store->partitions.empty();
   const bool has_leader = has_store && store->partitions.front().leader >= 0;
   const auto schemas = has_leader ? registry::make_store_source(cluster) : nullptr;
-  auto report = schemas::read_column_report(cluster, topic, schemas.get(),
-                                            [&term](const std::string& text) { term.warn(text); });
+  auto report = schemas::read_column_report(cluster, topic, schemas.get());
   if (!report) {
     if (!is_denial(report.error())) term.warn("the columns are not shown: " + report.error().message);
     return {};

@@ -28,8 +28,6 @@ public:
     return source_->latest(subject);
   }
 
-  std::vector<std::string> warnings; // the decoder's
-
 private:
   static constexpr std::chrono::seconds remembered_for{3};
 
@@ -70,10 +68,7 @@ result<schemas::decode_options> parse_decode_choice(const std::string& text) {
 
 request_decoder::request_decoder(schemas::decode_options parts,
                                  std::shared_ptr<registry::schema_source> source)
-    : parts_(parts), source_(std::make_shared<request_source>(std::move(source))),
-      decoder_(source_, [to = source_](const std::string& text) { to->warnings.push_back(text); }) {}
-
-std::vector<std::string> request_decoder::warnings() const { return source_->warnings; }
+    : parts_(parts), source_(std::make_shared<request_source>(std::move(source))), decoder_(source_) {}
 
 decoded_part request_decoder::decode_part(const registry::record_part& part, std::string& json_text) {
   decoded_part out{registry::framed_id(part.id_header.value_or(part.bytes))};

@@ -36,8 +36,6 @@ public:
   [[nodiscard]] bool is_on() const { return parts_.any(); }
   // Valid until the next call.
   decoded_record decode(const client::received& stored);
-  // About the records so far, each once.
-  [[nodiscard]] std::vector<std::string> warnings() const;
 
 private:
   class request_source;

@@ -197,7 +197,7 @@ reply read_page(record_scan& scan, read_options& options, const call& c) {
   if (options.filter.where || options.decoder.is_on()) {
     progress["badRecords"] = bad;
     progress["firstBadRecord"] = first_bad;
-    progress["warnings"] = options.decoder.warnings();
+    progress["warnings"] = program::json::array();
   }
   if (auto& where = options.filter.where) {
     // The warnings speak of the first records, which a later page has not seen.
@@ -282,7 +282,7 @@ bool stream_records(record_scan& scan, read_options& options, bool follows, cons
   return write(std::move(chunk));
 }
 
-// An export has only records, so the warnings of its condition and its schemas come from a trial before its headers are sent.
+// An export has only records, so the warnings of its condition come from a trial before its headers are sent.
 client::result<std::vector<std::string>> try_export(const call& c, const scan_request& wanted) {
   constexpr int64_t tried_records_max = 1000;
   PESSOA_TRY(auto options, parse_read_options(c, false));
@@ -296,11 +296,9 @@ client::result<std::vector<std::string>> try_export(const call& c, const scan_re
     const auto decoded = options.decoder.decode(*record);
     if (const auto found = filter.text.matches(decoded); !found || !*found) continue;
     ++tried;
-    if (filter.where) (void)filter.where->holds(decoded); // the export deals with bad records
+    (void)filter.where->holds(decoded); // the export deals with bad records
   }
-  auto warnings = options.decoder.warnings();
-  if (!filter.where) return warnings;
-  std::ranges::move(filter.where->take_warnings(), std::back_inserter(warnings));
+  auto warnings = filter.where->take_warnings();
   std::ranges::move(filter.where->take_notices(), std::back_inserter(warnings));
   return warnings;
 }
@@ -346,7 +344,7 @@ reply read_records(const call& c) {
   if (wanted.follow && !scan.blocked().empty())
     out.headers["Pessoa-Blocked"] =
         reports::describe_blocked(c.admin(), scan.blocked()).substr(0, header_bytes_max);
-  if ((options.filter.where || options.decoder.is_on()) && !wanted.follow) {
+  if (options.filter.where && !wanted.follow) {
     PESSOA_TRY(auto warnings, try_export(c, wanted));
     if (!warnings.empty()) out.headers["Pessoa-Warnings"] = warnings_as_header(std::move(warnings));
   }

@@ -67,21 +67,13 @@ client::result<record_condition> record_condition::compile(const client::cluster
                                                            const types::time_zone& zone,
                                                            const schemas::decoding_setup& decoding) {
   PESSOA_TRY(const auto parsed, sql::parse_condition(std::move(text), topic));
-  std::vector<std::string> warnings;
-  query::query_setup setup{.zone = zone, .wording = remedy_wording::console, .decoding = decoding};
-  setup.on_registry_outage = [&warnings](const client::error& why) {
-    warnings.push_back("the condition is applied without the types and defaults of the topic's schema: "
-                       + why.message);
-    return false;
-  };
-  auto found = query::plan_query(cluster, parsed, setup);
-  if (!warnings.empty()) found = query::plan_query(cluster, parsed, {.zone = zone, .wording = setup.wording});
-  PESSOA_TRY(auto planned, std::move(found));
+  PESSOA_TRY(const auto planned,
+             query::plan_query(cluster, parsed,
+                               {.zone = zone, .wording = remedy_wording::console, .decoding = decoding}));
   if (planned.plan->grouping)
     return client::with_remedy(ec::invalid_argument, "a condition on one record cannot have an aggregate",
                                "write a SELECT on the Query page");
-  warnings.insert(warnings.end(), planned.plan->warnings.begin(), planned.plan->warnings.end());
-  return record_condition{std::move(planned.plan), std::move(warnings)};
+  return record_condition{planned.plan, planned.plan->warnings};
 }
 
 std::vector<std::string> record_condition::take_warnings() {

@@ -19,7 +19,7 @@ struct text_filter {
 
 class record_condition {
 public:
-  // During an outage of the registry it does without the schema, and warns. Errors: those of plan_query().
+  // Errors: those of plan_query().
   static client::result<record_condition> compile(const client::cluster& cluster, const std::string& topic,
                                                   std::string text, const types::time_zone& zone,
                                                   const schemas::decoding_setup& decoding);

@@ -138,11 +138,10 @@ reply describe_topic(const call& c) {
 
 reply describe_columns(const call& c) {
   std::vector<std::string> warnings;
-  const auto warn = [&warnings](const std::string& text) { warnings.push_back(text); };
   PESSOA_TRY(const auto report,
-             schemas::read_column_report(c.caller->cluster, c.name(), c.schema_source().get(), warn));
+             schemas::read_column_report(c.caller->cluster, c.name(), c.schema_source().get()));
   if (report.schema_error && registry::is_outage(*report.schema_error)) return *report.schema_error;
-  if (report.schema_error) warn(schemas::describe_schema_error(report));
+  if (report.schema_error) warnings.push_back(schemas::describe_schema_error(report));
   return json_response({{"description", schemas::columns_as_json(report)}, {"warnings", warnings}});
 }
 

@@ -34,6 +34,8 @@ public:
   [[nodiscard]] bool is_undecided() const { return is_undecided_; }
 
 private:
+  static constexpr const char* stalled_copy_prefix = "copy/";
+
   using file_id = std::pair<uint64_t, uint64_t>;
   struct family {
     int64_t since_ns = 0;
@@ -63,7 +65,7 @@ private:
   void note_path(tailed_file& file, const std::string& path);
   void inspect(tailed_file& file);
 
-  // -- lost files ---
+  // -- lost files, in lost_files.cpp ---
   void recover_lost();
   void recover(tailed_file& lost, std::vector<tailed_file*>& unclaimed);
   void move_into(tailed_file& lost, file_match match);
@@ -72,7 +74,7 @@ private:
   void keep_copies_among_candidates();
   [[nodiscard]] bool may_be_unreadable(const tailed_file& lost) const;
 
-  // -- files outside the globs ---
+  // -- files outside the globs, there too ---
   void note_gap(const std::string& origin, int64_t since_ns);
   void age_gaps();
   bool adopt_strangers();
@@ -80,7 +82,7 @@ private:
   void doubt_unread_rotations(const tailed_file& moved);
   [[nodiscard]] bool matches_glob(const std::string& path) const;
 
-  // -- new files ---
+  // -- new files, in new_files.cpp ---
   void judge_new_files();
   result<void> judge(tailed_file& file);
   result<bool> take_as_copy(tailed_file& file);

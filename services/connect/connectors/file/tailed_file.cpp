@@ -2,6 +2,8 @@
 
 #include "schema/base/joined.hpp"
 #include "schema/base/result.hpp"
+#include "services/connect/connectors/file/file_search.hpp"
+#include "services/connect/connectors/file/rotated_names.hpp"
 
 #include <algorithm>
 
@@ -136,6 +138,31 @@ void tailed_file::note_progress() {
   needs_saving = needs_saving || at.offset != lines_.taken();
   at.offset = lines_.taken();
   at.after_unfinished = lines_.after_unfinished();
+}
+
+uint64_t directory_hash(const std::string& path) {
+  const auto status = status_of(directory_in(path));
+  return status ? (status->device << 32) ^ status->inode ^ static_cast<uint64_t>(status->born_ns) : 0;
+}
+
+bool is_in_family(const file_position& file) {
+  return is_rotated_name(name_in(file.path), name_in(file.origin));
+}
+
+bool has_its_directory(const file_position& file) { return file.directory == directory_hash(file.path); }
+
+void mark_missing(tailed_file& file) {
+  auto& at = file.at;
+  file.content.reset();
+  file.is_forgotten = (at.known.empty() && at.offset == 0) || (is_in_family(at) && status_of(at.origin));
+  at.is_missing = true;
+  file.needs_saving = !at.first_bytes;
+}
+
+bool seeks_its_copy(const tailed_file& file) {
+  constexpr std::chrono::seconds copy_search_time{3};
+  return file.content && file.at.status.is_deleted && file.at.path == file.at.origin + ".tmp"
+         && !file.is_quiet(copy_search_time);
 }
 
 } // namespace pessoa::connect

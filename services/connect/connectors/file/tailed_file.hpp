@@ -76,4 +76,13 @@ private:
   bool is_at_end_ = false, was_interrupted_ = false;
 };
 
+uint64_t directory_hash(const std::string& path);
+bool is_in_family(const file_position& file);
+// In a copy of a directory, all files look new.
+bool has_its_directory(const file_position& file);
+// A rotated file whose log is still there has expired. Any other may come back.
+void mark_missing(tailed_file& file);
+// logrotate's renamecopy leaves no other trace of the directory that it has copied to.
+bool seeks_its_copy(const tailed_file& file);
+
 } // namespace pessoa::connect

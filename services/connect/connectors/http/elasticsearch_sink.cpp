@@ -51,7 +51,7 @@ result<void> append_action(std::string& body, const index_claim& index, const si
   return {};
 }
 
-class elasticsearch_sink final : public resuming_sink, public describable_sink {
+class elasticsearch_sink final : public sink, public resuming_sink, public describable_sink {
 public:
   explicit elasticsearch_sink(settings& given)
       : client_(given), name_(given.name()), index_pattern_(given.text("index")),

@@ -138,16 +138,9 @@ result<void> index_claim::check_keys(const search_index& index, const program::j
                  "partitions, choose a new one, and run pessoa connect reset");
 }
 
-// Earlier releases needed no right but to write for records without keys. Such a sink goes on with the ids that it has used.
 result<void> index_claim::prepare(const client::topic_info& topic, bool has_keys, notes& warnings) {
-  const auto tolerate = [&](const error& why, const std::string& short_ids) -> result<void> {
-    if (why.code != ec::denied || has_keys || !resumes_) return why;
-    warnings.push_back(why.message + "; without that right, the sink blocks when its topic is created again");
-    if (!short_ids_for_) short_ids_for_ = short_ids;
-    return {};
-  };
   auto index = find_or_create();
-  if (!index) return tolerate(index.error(), first_id_of(topic));
+  if (!index) return index.error();
   PESSOA_TRY(auto meta, register_topic(*index, topic, warnings));
   target_ = index->target;
   uuid_ = text_at(index->at("/settings/index"), "/uuid");
@@ -161,16 +154,13 @@ result<void> index_claim::prepare(const client::topic_info& topic, bool has_keys
     meta[claim_member] = claim_of(topic);
   }
   const auto short_ids = text_at(meta, joined('/', sink_member, "/shortIds/", topic.name));
-  if (nlohmann::json(meta) != nlohmann::json(meta_of(*index)))
-    if (const auto stored = client_.store_meta(*index, meta); !stored)
-      return tolerate(stored.error(), short_ids);
+  if (nlohmann::json(meta) != nlohmann::json(meta_of(*index))) PESSOA_CHECK(client_.store_meta(*index, meta));
   short_ids_for_ = short_ids;
   return {};
 }
 
 void index_claim::check(const client::topic_info& topic, bool may_have_keys, check_report& report) {
   auto found = client_.find(name_);
-  if (!found && found.error().code == ec::denied && resumes_) return add_note(report, found.error().message);
   if (!add_problem(report, found)) return;
   auto& index = *found;
   if (!index && resumes_) add_problem(report, result<void>{deleted()});

@@ -1,6 +1,7 @@
 #include "services/connect/connectors/postgres/described_plan.hpp"
 
 #include "schema/base/joined.hpp"
+#include "schema/base/utf8.hpp"
 #include "services/connect/connectors/postgres/column_types.hpp"
 #include "services/formats/json_members.hpp"
 #include "services/program/values.hpp"
@@ -41,6 +42,13 @@ const unique_key* find_described_key(const target_table& table, const row_layout
         && (found == nullptr || (each.has_one_null && !found->has_one_null)))
       found = &each;
   return found;
+}
+
+// Leaves room for the suffix within the 63 bytes of a name.
+std::string unused_name(const target_table& table, std::string stem) {
+  stem.resize(whole_characters(stem, 52).size());
+  for (int number = 1;; ++number)
+    if (auto name = joined(stem, "_old", number); table.column_named(name) == nullptr) return name;
 }
 
 class described_planner {
@@ -84,15 +92,17 @@ private:
     return plan_enum(table_, column, nullptr, topic_.enums, changes);
   }
 
-  [[nodiscard]] std::string mark_as_own(const std::string& column) const {
-    return joined("COMMENT ON COLUMN ", table_.name, '.', quote_identifier(column), " IS ",
-                  quote_literal(own_column_comment));
+  // A copy needs no mark: its source tells which columns are gone, and one that is renamed aside must keep its values.
+  [[nodiscard]] std::vector<std::string> mark_as_own(const std::string& column) const {
+    if (layout_.copied_origin) return {};
+    return {joined("COMMENT ON COLUMN ", table_.name, '.', quote_identifier(column), " IS ",
+                   quote_literal(own_column_comment))};
   }
 
   [[nodiscard]] table_change add_column(const std::string& name, const std::string& type) const {
     return {joined(alter_, " ADD COLUMN IF NOT EXISTS ", quote_identifier(name), ' ', type),
             {},
-            {mark_as_own(name)}};
+            mark_as_own(name)};
   }
 
   [[nodiscard]] std::string retype(const std::string& column, const std::string& type) const {
@@ -161,6 +171,27 @@ private:
     }
   }
 
+  void match_copied_column(const target_table::column& found, const row_layout::column& wanted) {
+    const table_description::column original{wanted.name, wanted.type, wanted.fallback};
+    if (found.is_generated || found.type == wanted.type || found.type == wanted.fallback) return;
+    if (rules_.creates ? is_wide_enough(found, original)
+                       : rules_.allows_rounding || keeps_values(found, original))
+      return;
+    if (!found.views.empty()) plan_.report.problems.push_back(view_prevents_type(table_, found, wanted.type));
+    const auto name = quote_identifier(wanted.name);
+    table_change cast{
+        joined(alter_, " ALTER COLUMN ", name, " TYPE ", wanted.type, " USING ", name, "::", wanted.type)};
+    if (!rules_.creates)
+      return plan_.require(joined("column ", name, " of ", table_.name, " has type ", found.type,
+                                  ", which can change the source's values of type ", wanted.type),
+                           {cast.statement});
+    if (!std::ranges::contains(table_.key, table_.index_of.at(wanted.name)))
+      cast.otherwise = {
+          joined(alter_, " RENAME COLUMN ", name, " TO ", quote_identifier(unused_name(table_, wanted.name))),
+          add_column(wanted.name, wanted.type).statement};
+    plan_.changes.push_back(std::move(cast));
+  }
+
   void add_stray_labels(const own_enum& to, const row_layout::column& column) {
     const auto strays = topic_.strays.labels.find(column.name);
     if (strays == topic_.strays.labels.end() || to.labels.size() + strays->second.size() > enum_labels_max)
@@ -171,7 +202,10 @@ private:
 
   void plan_column(const row_layout::column& wanted) {
     if (const auto* found = table_.column_named(wanted.name)) {
-      if (rules_.creates) widen_column(*found, wanted);
+      if (layout_.copied_origin)
+        match_copied_column(*found, wanted);
+      else if (rules_.creates)
+        widen_column(*found, wanted);
     } else if (rules_.creates) {
       const auto type = plan_type(wanted, plan_.changes);
       plan_.changes.push_back(add_column(wanted.name, type));
@@ -292,7 +326,26 @@ private:
     plan_.warnings.push_back(why.message + "; " + why.hint);
   }
 
+  void plan_copied_key() {
+    const auto key = names_in(table_, table_.key),
+               original = layout_.key ? layout_.key_columns() : std::vector<std::string>{};
+    if (std::ranges::is_permutation(key, original)) return;
+    if (!key.empty())
+      return misfits_.report.problems.push_back(
+          blocked(joined("the primary key of ", table_.name, " is ", column_list(key),
+                         ", and the source's is ", column_list(original)),
+                  "give the table the source's primary key"));
+    misfits_.require(joined(table_.name, " has no primary key, and the source's is ", column_list(original)),
+                     {joined(alter_, " ADD ", key_constraint())});
+    if (!table_.may_change) misfits_.report.statements.push_back(grant_changes(table_));
+  }
+
   void plan_key() {
+    if (layout_.copied_origin) return plan_copied_key();
+    if (!layout_.key) {
+      if (topic_.is_table && !table_.has_key()) refuse_unknown_key();
+      return;
+    }
     const auto* key = find_described_key(table_, layout_);
     if (key == nullptr) return plan_other_key();
     for (const auto field : key->columns)
@@ -310,7 +363,7 @@ private:
     std::vector<std::string> parts, comments;
     for (const auto& column : layout_.columns) {
       parts.push_back(joined(quote_identifier(column.name), ' ', plan_type(column, creation)));
-      comments.push_back(mark_as_own(column.name));
+      comments.append_range(mark_as_own(column.name));
     }
     if (layout_.key && !layout_.key->empty()) parts.push_back(key_constraint());
     creation.push_back({joined("CREATE TABLE ", table_.name, " (", program::join(parts, ", "), ')'),
@@ -326,13 +379,21 @@ private:
   }
 
   void plan_existing_table() {
-    plan_ = plan_table(table_, std::nullopt, rules_);
+    if (layout_.copied_origin && table_.shares_rows_with(*layout_.copied_origin))
+      return plan_.report.problems.push_back(
+          blocked(table_.name + " is the source's own table, whose rows the sink would overwrite",
+                  "set url to another database, or table to another table"));
+    plan_ = plan_table(table_, rules_);
     if (!table_.is_table) return;
+    if (layout_.copied_origin && table_.constrains_across_rows)
+      plan_.report.notes.push_back(
+          table_.name
+          + " has a foreign key, an exclusion constraint or a second unique index, which can block "
+            "the sink: rows do not arrive in the order of the source's changes");
     for (const auto& column : layout_.columns)
       plan_column(column);
     plan_stray_fields();
-    if (layout_.key) plan_key();
-    if (!layout_.key && topic_.is_table && !table_.has_key()) refuse_unknown_key();
+    plan_key();
     plan_required_columns();
     if (!plan_.changes.empty() && !table_.may_alter)
       plan_.require(joined("the user may not alter ", table_.name,

@@ -1,4 +1,4 @@
-// The changes that a table needs to follow a described topic. A sink with `create` adds and widens columns by itself, and blocks for the
+// The changes that a table needs to follow a described topic, or a source's table. A sink with `create` adds and widens columns by itself, and blocks for the
 // rest. Another sink blocks for all. No I/O.
 #pragma once
 
@@ -29,7 +29,7 @@ struct described_topic {
 // Makes the table follow its primary key or unique index with exactly the described key's columns, if it has one.
 void follow_described_key(target_table& table, const described_topic& topic);
 
-// Requires: follow_described_key().
+// Requires: follow_described_key(), unless the table is a copy.
 table_plan plan_described_table(const target_table& table, const described_topic& topic,
                                 const table_rules& rules);
 

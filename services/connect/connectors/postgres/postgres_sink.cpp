@@ -19,6 +19,7 @@
 #include "services/connect/runtime/describable_sink.hpp"
 #include "services/connect/runtime/judging_sink.hpp"
 #include "services/connect/runtime/keyed_sink.hpp"
+#include "services/connect/runtime/resuming_sink.hpp"
 #include "services/connect/runtime/stepping_sink.hpp"
 #include "services/connect/runtime/stored_state.hpp"
 #include "services/connect/runtime/topic_naming.hpp"
@@ -28,6 +29,7 @@
 
 #include <algorithm>
 #include <array>
+#include <ranges>
 
 namespace pessoa::connect {
 
@@ -79,6 +81,7 @@ class postgres_sink final : public appending_sink,
                             public keyed_sink,
                             public judging_sink,
                             public describable_sink,
+                            public resuming_sink,
                             public stepping_sink,
                             public topic_naming {
 public:
@@ -123,6 +126,7 @@ public:
   void use_cluster(const client::cluster& cluster) override {
     if (descriptions_) descriptions_->use_cluster(cluster);
   }
+  void set_resumes(bool resumes) override { resumes_ = resumes; }
   sink_events take_events() override { return std::exchange(events_, {}); }
 
   check_report check_all(const check_context& context) override {
@@ -278,7 +282,6 @@ private:
   // Error with `create`: not_found, if the topic has no description.
   result<void> find_layout(const std::string& topic, target& to) {
     PESSOA_TRY(auto found, descriptions_->find(topic, rules_.creates));
-    std::ranges::move(found.warnings, std::back_inserter(events_.warnings));
     to.described = std::move(found.topic);
     to.layout.reset();
     to.table.follows_described_key = false;
@@ -324,7 +327,9 @@ private:
                   reset_command(name_));
   }
 
-  result<table_plan> plan_for_layout(const std::string& name, target& to) {
+  result<table_plan> plan_for(const std::string& name, target& to) {
+    if (to.source) return plan_described_table(to.table, {name, row_layout::of_copy(*to.source)}, rules_);
+    if (!to.layout) return plan_table(to.table, rules_);
     described_topic topic{.name = name,
                           .layout = *to.layout,
                           .is_table = selected_.is_table(*to.described),
@@ -357,7 +362,7 @@ private:
         return blocked(joined("the keys of topics ", std::min(topic, other), " and ", std::max(topic, other),
                               " would meet in ", to.table.name),
                        to.source ? "put {topic} into table, or leave table out" : "put {topic} into table");
-    PESSOA_TRY(auto plan, to.layout ? plan_for_layout(topic, to) : plan_table(to.table, to.source, rules_));
+    PESSOA_TRY(auto plan, plan_for(topic, to));
     if (!partitions.empty()) to.is_table = selected_.is_table(partitions.front().topic);
     if (to.is_table && !to.layout && !to.source && to.table.is_table && !to.table.has_key())
       plan.report.problems.push_back(collects_versions(to.table, topic));
@@ -399,8 +404,7 @@ private:
     if (!surveyed && surveyed.error().code == ec::not_found && descriptions_ && !to.described) {
       // The check of the cluster reports the missing topic.
       PESSOA_CHECK(locate(topic, to));
-      surveyed = to.table.exists() ? plan_table(to.table, std::nullopt, rules_)
-                                   : plan_new_table(to.table, {}, rules_);
+      surveyed = plan_table(to.table, rules_);
     }
     PESSOA_TRY(const auto plan, std::move(surveyed));
     const auto append = [](auto& list, const auto& more) {
@@ -473,6 +477,7 @@ private:
         return plan.error().code == ec::not_found ? while_undescribed(to, plan.error()) : plan.error();
       to.undescribed_since.reset();
       if (!plan->report.problems.empty()) return as_one_error(plan->report);
+      if (is_opening && resumes_ && !to.table.exists()) return lacks_passed_records(topic, to, *plan);
       // A stalled worker's locks would block the changes too.
       if (is_opening) PESSOA_CHECK(take_over(partition, to));
       to.is_ready = plan->changes.empty();
@@ -492,23 +497,28 @@ private:
       PESSOA_TRY(const auto done, apply_changes(*server_, to.table, plan->changes));
       if (done.empty()) continue;
       applied = plan->changes;
-      report_changes(partition, to, done);
+      report_changes(to, done);
     }
     return unavailable(to.table.name + " keeps changing");
   }
 
-  void report_changes(const sink_partition& partition, const target& to,
-                      const std::vector<std::string>& done) {
+  [[nodiscard]] error lacks_passed_records(const std::string& topic, const target& to,
+                                           const table_plan& plan) const {
+    const auto statements =
+        plan.changes | std::views::transform(&table_change::statement) | std::ranges::to<std::vector>();
+    return blocked(joined("there is no table ", to.table.name,
+                          ", and a new one would lack the records of topic ", topic,
+                          " that the sink has passed"),
+                   joined("to copy all, stop the workers and run: ", reset_command(name_),
+                          "; to go on without the earlier ones, run: ", program::join(statements, "; ")));
+  }
+
+  void report_changes(const target& to, const std::vector<std::string>& done) {
     events_.counts["table_changes"] += static_cast<int64_t>(done.size());
     if (const auto statements = program::join(done, "; "); to.table.exists())
       events_.warnings.push_back(joined("the columns of ", to.table.name, " differed from the ",
                                         to.source ? "source's" : "topic's",
                                         ", so the sink has run: ", statements, advice_after(statements)));
-    else if (partition.group_offset > 0)
-      events_.warnings.push_back(
-          joined("the new table ", to.table.name, " gets partition ", partition.index, " from offset ",
-                 partition.group_offset,
-                 " on; if the topic has older records, copy them with: ", reset_command(name_)));
   }
 
   result<std::optional<int64_t>> read_offset(const sink_partition& partition) {
@@ -712,6 +722,7 @@ private:
   std::map<std::string, step_transaction> steps_; // by owner
   std::map<std::string, target> targets_;         // by topic
   sink_events events_;
+  bool resumes_ = false; // the topic that is being opened
 };
 
 } // namespace

@@ -77,6 +77,20 @@ result<row_layout> row_layout::make(const types::record_description& described) 
   return out;
 }
 
+row_layout row_layout::of_copy(const table_description& source) {
+  row_layout out{.copied_origin = source.origin};
+  for (const auto& each : source.columns)
+    out.columns.push_back({.name = each.name,
+                           .type = each.type,
+                           .is_nullable = !std::ranges::contains(source.key, each.name),
+                           .has_known_type = true,
+                           .fallback = each.fallback});
+  if (!source.key.empty()) out.key.emplace();
+  for (const auto& name : source.key)
+    out.key->push_back({name, name});
+  return out;
+}
+
 const row_layout::column* row_layout::find(std::string_view name) const {
   const auto found = std::ranges::find(columns, name, &column::name);
   return found == columns.end() ? nullptr : &*found;

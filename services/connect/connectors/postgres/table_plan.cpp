@@ -2,8 +2,6 @@
 
 #include "schema/base/joined.hpp"
 #include "schema/base/result.hpp"
-#include "schema/base/utf8.hpp"
-#include "services/connect/connectors/postgres/column_types.hpp"
 #include "services/program/values.hpp"
 
 #include <algorithm>
@@ -11,21 +9,6 @@
 namespace pessoa::connect {
 
 namespace {
-
-std::string create_table(const target_table& table, const table_description& source) {
-  std::vector<std::string> parts;
-  for (const auto& column : source.columns)
-    parts.push_back(joined(quote_identifier(column.name), ' ', column.type));
-  if (!source.key.empty()) parts.push_back("PRIMARY KEY " + column_list(source.key));
-  return joined("CREATE TABLE ", table.name, " (", program::join(parts, ", "), ')');
-}
-
-// Leaves room for the suffix within the 63 bytes of a name.
-std::string unused_name(const target_table& table, std::string stem) {
-  stem.resize(whole_characters(stem, 52).size());
-  for (int number = 1;; ++number)
-    if (auto name = joined(stem, "_old", number); table.column_named(name) == nullptr) return name;
-}
 
 void plan_schema(const target_table& table, const table_rules& rules, table_plan& plan) {
   const auto create = "CREATE SCHEMA IF NOT EXISTS " + table.schema;
@@ -59,79 +42,6 @@ void plan_access(const target_table& table, table_plan& plan) {
   if (table.key_is_deferrable)
     problems.push_back(blocked("the primary key of " + table.name + " is deferrable, which prevents upserts",
                                "give it a plain primary key"));
-}
-
-void plan_column(const target_table& table, const table_description::column& wanted, const table_rules& rules,
-                 table_plan& plan) {
-  const auto name = quote_identifier(wanted.name), alter = "ALTER TABLE " + table.name;
-  const auto add = joined(alter, " ADD COLUMN ", name, ' ', wanted.type);
-  const auto* found = table.column_named(wanted.name);
-  if (found == nullptr) {
-    if (rules.creates) plan.changes.push_back({add});
-    if (!rules.creates) plan.require(table.name + " has no column " + name, {add});
-    return;
-  }
-  if (found->is_generated || found->type == wanted.type || found->type == wanted.fallback) return;
-  if (rules.creates ? is_wide_enough(*found, wanted) : rules.allows_rounding || keeps_values(*found, wanted))
-    return;
-  if (!found->views.empty()) plan.report.problems.push_back(view_prevents_type(table, *found, wanted.type));
-  const auto retype =
-      joined(alter, " ALTER COLUMN ", name, " TYPE ", wanted.type, " USING ", name, "::", wanted.type);
-  if (rules.creates) {
-    auto& change = plan.changes.emplace_back(table_change{retype});
-    if (std::ranges::count(table.key, table.index_of.at(wanted.name)) == 0)
-      change.otherwise = {
-          joined(alter, " RENAME COLUMN ", name, " TO ", quote_identifier(unused_name(table, wanted.name))),
-          add};
-  } else {
-    plan.require(joined("column ", name, " of ", table.name, " has type ", found->type,
-                        ", which can change the source's values of type ", wanted.type),
-                 {retype});
-  }
-}
-
-void plan_key(const target_table& table, const table_description& source, table_plan& plan) {
-  std::vector<std::string> key;
-  for (const auto index : table.key)
-    key.push_back(table.columns[index].name);
-  if (std::ranges::is_permutation(key, source.key)) return;
-  const auto wanted = column_list(source.key);
-  if (key.empty()) {
-    plan.require(table.name + " has no primary key, and the source's is " + wanted,
-                 {joined("ALTER TABLE ", table.name, " ADD PRIMARY KEY ", wanted)});
-    if (!table.may_change) plan.report.statements.push_back(grant_changes(table));
-    return;
-  }
-  plan.report.problems.push_back(blocked(
-      joined("the primary key of ", table.name, " is ", column_list(key), ", and the source's is ", wanted),
-      "give the table the source's primary key"));
-}
-
-void plan_columns(const target_table& table, const table_description& source, const table_rules& rules,
-                  table_plan& plan) {
-  std::set<std::string> described;
-  for (const auto& wanted : source.columns) {
-    plan_column(table, wanted, rules, plan);
-    described.insert(wanted.name);
-  }
-  plan_key(table, source, plan);
-  for (const auto& column : table.columns)
-    if (const auto name = quote_identifier(column.name);
-        column.is_required && !table.has_triggers && !described.contains(column.name))
-      plan.require(joined("column ", name, " of ", table.name,
-                          " is NOT NULL without a default, and the source lacks it"),
-                   {joined("ALTER TABLE ", table.name, " ALTER COLUMN ", name, " DROP NOT NULL",
-                           column.type == column.base_type
-                               ? ""
-                               : joined(", ALTER COLUMN ", name, " TYPE ", column.base_type))});
-  if (!plan.changes.empty() && !table.may_alter)
-    plan.require("the user may not alter " + table.name + ", whose columns differ from the source's",
-                 {joined("ALTER TABLE ", table.name, " OWNER TO ", table.user)});
-  if (table.constrains_across_rows)
-    plan.report.notes.push_back(
-        table.name
-        + " has a foreign key, an exclusion constraint or a second unique index, which can block "
-          "the sink: rows do not arrive in the order of the source's changes");
 }
 
 // No cast, or a value, a domain or a default that does not fit.
@@ -228,30 +138,20 @@ void table_plan::require(std::string problem, const std::vector<std::string>& st
   report.statements.insert(report.statements.end(), statements.begin(), statements.end());
 }
 
-table_plan plan_table(const target_table& table, const std::optional<table_description>& source,
-                      const table_rules& rules) {
-  if (!table.exists())
-    return plan_new_table(table,
-                          source ? std::vector<table_change>(1, {create_table(table, *source)})
-                                 : std::vector<table_change>{},
-                          rules);
+table_plan plan_table(const target_table& table, const table_rules& rules) {
+  if (!table.exists()) return plan_new_table(table, {}, rules);
   table_plan plan;
   plan_schema(table, rules, plan);
   if (!table.is_table) {
     plan.report.problems.push_back(
         blocked("there is no table " + table.name + ": that is a view or another kind of relation",
                 "name an ordinary or a partitioned table"));
-  } else if (source && table.shares_rows_with(source->origin)) {
-    plan.report.problems.push_back(
-        blocked(table.name + " is the source's own table, whose rows the sink would overwrite",
-                "set url to another database, or table to another table"));
-  } else {
-    plan_access(table, plan);
-    if (source) plan_columns(table, *source, rules, plan);
-    if (!source && !table.has_key())
-      plan.report.notes.push_back(
-          table.name + " has no primary key: records are appended, and tombstones are bad records");
+    return plan;
   }
+  plan_access(table, plan);
+  if (!table.has_key())
+    plan.report.notes.push_back(
+        table.name + " has no primary key: records are appended, and tombstones are bad records");
   return plan;
 }
 

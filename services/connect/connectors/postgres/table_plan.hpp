@@ -1,7 +1,6 @@
 // The changes that a target table needs before a sink can write to it: those that the sink makes, and those left to a person.
 #pragma once
 
-#include "services/connect/connectors/postgres/table_description.hpp"
 #include "services/connect/connectors/postgres/target_table.hpp"
 
 namespace pessoa::connect {
@@ -27,9 +26,8 @@ struct table_plan {
   void require(std::string problem, const std::vector<std::string>& statements);
 };
 
-// `source`, if the table has one, has local types.
-table_plan plan_table(const target_table& table, const std::optional<table_description>& source,
-                      const table_rules& rules);
+// The schema and the rights, which do not depend on a description.
+table_plan plan_table(const target_table& table, const table_rules& rules);
 
 // For a missing table, which `creation` creates. It is empty while the columns are unknown.
 table_plan plan_new_table(const target_table& table, const std::vector<table_change>& creation,

@@ -14,6 +14,7 @@ namespace {
 
 // A record's bytes may be written as \u0000.
 constexpr size_t restored_line_bytes_max = 100 << 20;
+constexpr const char* archive_subject = "archive";
 
 struct chain_link {
   std::string topic_directory, directory; // each with its slash
@@ -65,8 +66,6 @@ public:
         || (link->from < position->first && position->from == position->first && position->taken == 0)) {
       position = place{link->from, 0, link->from};
       store_place(*link, *position, batch);
-      if (link->from > 0)
-        batch.warnings.push_back(joined(client_.name_of(link->directory), " begins at offset ", link->from));
     } else if (position->first < 0) {
       position->first = std::min(link->from, position->from - (position->taken == 0 ? 1 : 0));
       store_place(*link, *position, batch);
@@ -77,8 +76,11 @@ public:
 
   void listing_ended(source_batch& batch) override {
     if (stored.empty() && described_.empty())
-      batch.warnings.emplace_back(
-          "no objects of a sink were found; restore needs a prefix above their topic.json");
+      doubts_.holds(
+          archive_subject, "missing",
+          blocked("no objects of a sink were found", "give restore a prefix above their topic.json"));
+    else
+      doubts_.release(archive_subject);
     for (const auto& entry : stored)
       if (const auto at = parse_place(entry.second);
           (at.taken > 0 || at.from == at.first) && !unfinished_.contains(entry.first))
@@ -110,6 +112,8 @@ public:
       return blocked(
           joined("the object for offset ", position.from, " is missing in ", client_.name_of(link.directory)),
           "put it back; the objects behind it wait");
+    if (link.from == position.first && position.taken == 0 && is_start_in_doubt(link))
+      return std::optional<object_place>{};
     if (!topics_.contains(link.topic_directory)) {
       PESSOA_TRY(auto described, read_topic(link.topic_directory));
       batch.topics.push_back(topics_[link.topic_directory] = std::move(described));
@@ -140,6 +144,16 @@ private:
     int64_t from = 0, taken = 0;
     int64_t first = -1; // -1: not stored
   };
+
+  bool is_start_in_doubt(const chain_link& oldest) {
+    const auto subject = "start/" + oldest.directory;
+    if (oldest.from == 0) doubts_.release(subject);
+    return oldest.from > 0
+           && doubts_.holds(subject, std::to_string(oldest.from),
+                            blocked(joined(client_.name_of(oldest.directory), " begins at offset ",
+                                           oldest.from, ", so the topic would lack the earlier records"),
+                                    "if the sink has written earlier objects, put them back"));
+  }
 
   static place parse_place(const std::string& text) {
     place out;
