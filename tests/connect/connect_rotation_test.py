@@ -137,18 +137,19 @@ class Rotation(ConnectWorld):
         config = Path(self.config(self.sections))
         config.write_text(config.read_text().replace("session.timeout.ms = 2000", "session.timeout.ms = 45000"))
         worker = self.worker(str(config))
-        self.await_lines_on_disk()
+        self.await_lines_on_disk(worker)
         return worker
 
-    def await_lines_on_disk(self):
+    def await_lines_on_disk(self, worker):
         expected = set().union(*(case.on_disk() for case in self.cases))
         deadline = time.monotonic() + PATIENCE
         while missing := expected - set(self.sent()):
-            self.assertLess(time.monotonic(), deadline, f"lines are skipped in {sorted({line.split()[0] for line in missing})}")
+            cases = sorted({line.split()[0] for line in missing})
+            self.assertLess(time.monotonic(), deadline, f"lines are skipped in {cases}: {worker.log()}")
             time.sleep(0.2)
 
     def finish(self, worker):
-        self.await_lines_on_disk()
+        self.await_lines_on_disk(worker)
         self.assertEqual(worker.stop(), 0)
         self.said += worker.log()
         self.judge()
@@ -206,7 +207,7 @@ class Rotation(ConnectWorld):
                 self.rotate()
                 self.write()
             worker.process.send_signal(signal.SIGCONT)
-            self.await_lines_on_disk()
+            self.await_lines_on_disk(worker)
         self.finish(worker)
 
     def test_common_modes_while_no_worker_runs(self):
@@ -214,6 +215,17 @@ class Rotation(ConnectWorld):
 
     def test_common_modes_while_a_worker_runs(self):
         self.rotate_while_running(COMMON_MODES, 1)
+
+    def test_logs_that_come_and_go_during_a_pause_are_a_doubt(self):
+        self.prepare(["rotate0", "rotate1"])
+        worker = self.start_worker()
+        suspend(worker.process)
+        for _ in range(3):
+            time.sleep(0.6)  # longer than one rotation takes
+            self.rotate()
+            self.write()
+        worker.process.send_signal(signal.SIGCONT)
+        self.finish(worker)
 
     @long_test
     def test_all_modes_with_one_rotation_while_no_worker_runs(self):
@@ -252,7 +264,7 @@ class Rotation(ConnectWorld):
                 done.set()
                 writer.join()
             self.write()
-            self.await_lines_on_disk()
+            self.await_lines_on_disk(worker)
         self.finish(worker)
 
 

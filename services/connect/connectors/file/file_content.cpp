@@ -46,6 +46,7 @@ std::optional<file_status> status_at(int directory, const char* path, int flags)
                      .inode = found.stx_ino,
                      .born_ns = (found.stx_mask & STATX_BTIME) != 0 ? nanoseconds(found.stx_btime) : 0,
                      .modified_ns = nanoseconds(found.stx_mtime),
+                     .changed_ns = nanoseconds(found.stx_ctime),
                      .size = static_cast<int64_t>(found.stx_size),
                      .is_regular = S_ISREG(found.stx_mode),
                      .is_directory = S_ISDIR(found.stx_mode),

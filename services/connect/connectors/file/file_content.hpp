@@ -14,6 +14,7 @@ struct file_status {
   uint64_t device = 0, inode = 0;
   int64_t born_ns = 0; // 0 if the file system does not tell
   int64_t modified_ns = 0;
+  int64_t changed_ns = 0; // also by its deletion; it is not stored
   int64_t size = 0;
   bool is_regular = false, is_directory = false, is_deleted = false;
 

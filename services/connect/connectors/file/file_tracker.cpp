@@ -85,6 +85,7 @@ void file_tracker::scan(source_batch& batch) {
   // A file that was found to be a copy is evidence too.
   if (adopt_strangers()) is_undecided_ = true;
   age_gaps();
+  doubt_unseen_logs();
   for (const auto& file : files_) {
     if (file->was_the_log && file->content && !file->matches && !is_in_family(file->at))
       doubt_unread_rotations(*file);
@@ -350,6 +351,7 @@ void file_tracker::inspect(tailed_file& file) {
     if ((now.is_deleted && !before.is_deleted && !is_in_family(file.at) && has_its_directory(file.at))
         || (before.size == 0 && !now.is_same_version(before) && !file.is_rotated()))
       note_gap(file.at.origin, before.modified_ns);
+    if (now.is_deleted && !before.is_deleted) note_deletion(file);
     if (file.at.status.is_deleted && before.is_deleted && file.at.status.size > before.size)
       doubts_.holds(
           "deleted/" + file.at.path, std::to_string(now.inode),

@@ -77,6 +77,8 @@ private:
   // -- files outside the globs, there too ---
   void note_gap(const std::string& origin, int64_t since_ns);
   void age_gaps();
+  void note_deletion(const tailed_file& file);
+  void doubt_unseen_logs();
   bool adopt_strangers();
   bool has_evidence(tailed_file& stranger, const std::vector<tailed_file*>& members);
   void doubt_unread_rotations(const tailed_file& moved);
@@ -108,7 +110,8 @@ private:
   std::map<std::string, family> families_;          // by origin
   std::multimap<std::string, std::string> origins_; // by their names
   std::map<file_id, tailed_file*> open_;
-  std::set<std::string> unsettled_origins_; // their new files wait for a lost one
+  std::set<std::string> unsettled_origins_;    // their new files wait for a lost one
+  std::map<std::string, int64_t> outrun_logs_; // by origin: when its deleted log was last written
   file_problems problems_;
   notes warnings_;
   position_changes newly_skipped_;

@@ -217,6 +217,32 @@ void file_tracker::note_gap(const std::string& origin, int64_t since_ns) {
   gaps_.try_emplace(origin, gap{since_ns, searches_min});
 }
 
+// A rotation creates the next log at once. If the present one is much younger than this deletion, others may have come and gone.
+void file_tracker::note_deletion(const tailed_file& file) {
+  constexpr std::chrono::nanoseconds rotation_time = 500ms;
+  const auto& deleted = file.content->status();
+  const auto log = status_of(file.at.origin);
+  const auto is_known_successor = [&](const auto& other) {
+    return !other->is_new() && other->at.origin == file.at.origin
+           && other->at.status.born_ns > deleted.born_ns;
+  };
+  if (log && log->born_ns > deleted.changed_ns + rotation_time.count()
+      && std::ranges::none_of(files_, is_known_successor))
+    outrun_logs_[file.at.origin] = deleted.modified_ns;
+}
+
+// Files expire in their order, so a copy of the deleted log shows that the later ones are there too.
+void file_tracker::doubt_unseen_logs() {
+  for (const auto& [origin, modified_ns] : std::exchange(outrun_logs_, {}))
+    if (std::ranges::none_of(files_, [&](const auto& file) {
+          return file->at.is_copy && file->at.origin == origin && file->at.status.modified_ns >= modified_ns;
+        }))
+      doubts_.report(blocked(origin
+                                 + " was deleted and created again while the source could not look; if it "
+                                   "was rotated more than once, the logs in between may be lost",
+                             "keep more rotated files"));
+}
+
 void file_tracker::age_gaps() {
   for (auto& [origin, each] : gaps_) {
     --each.scans_left;
