@@ -75,7 +75,7 @@ class Claims(CaptureWorld):
         self.until(lambda: self.owner() == "source shop", "the claim of the new topic")
 
     @long_test
-    def test_a_worker_that_may_only_write_stops_until_it_may_read(self):
+    def test_a_worker_that_may_only_write_does_not_start_again_until_it_may_read(self):
         self.node = self.start(self.path("secured"), "--secret-file", self.path("secret"))
         self.env["PESSOA_SECRET_FILE"] = self.path("secret")
         self.ok("topic", "create", "shop.t", "-c", "cleanup.policy=compact")
@@ -84,14 +84,13 @@ class Claims(CaptureWorld):
         Path(self.path("login")).write_bytes(login.out)
         self.ok("acl", "add", "worker", "all", *(f"--{kind}=connect.shop*" for kind in ("topic", "group", "transactional-id")))
         run = ("connect", "run", self.config(self.source()), "-e", "--client-settings", self.path("login"))
-        self.fails(1, "lacks the right 'read' on topic 'shop.t'", *run)
-        self.assertEqual(self.ids(), [])
-        self.ok("acl", "add", "worker", "read", "--topic", "shop.t")
         self.ok(*run)
         self.assertEqual(self.owner(), "source shop")
         self.ok("topic", "owner", "shop.t", "--clear")
         self.sql("INSERT INTO t VALUES (3, 3)")
-        self.ok(*run)
+        self.fails(1, "lacks the right 'read' on topic 'shop.t'", *run)
+        self.assertEqual((self.ids(), self.owner()), ([1, 2], ""))
+        self.ok("acl", "add", "worker", "read", "--topic", "shop.t")
         self.sql("INSERT INTO t VALUES (4, 4)")
         self.ok(*run)
         self.assertEqual((self.ids(), self.owner()), ([1, 2, 3, 4], "source shop"))

@@ -215,6 +215,24 @@ class OnPostgres(SinkWorld):
         copied = re.findall(r'COPY "public"."(\w+)"', (self.server.root / "server.log").read_text())
         self.assertEqual([table in copied for table in tables], [True, True, False, True])
 
+    def test_staged_updates_store_what_a_user_without_temporary_tables_does(self):
+        texts = ["", "a\tb\nc\rd\\", "\\N", "é😀\"", None, 1.50, "null", "too long for it"]
+        rows = [{"id": n, "s": text, "j": text, "v": "many" if n == 1500 else n} for n, text in enumerate(texts[:-1] * 500)]
+        rows[2500]["s"] = texts[-1]
+        self.sql(f"""CREATE TABLE staged (id int PRIMARY KEY, s varchar(12), j json, v int CHECK (v <> 3000), own int DEFAULT 7);
+                     INSERT INTO staged SELECT n, 'old', '1', 0, 8 FROM generate_series(0, 4000, 2) n;
+                     CREATE TABLE plain (LIKE staged INCLUDING ALL); INSERT INTO plain TABLE staged;
+                     GRANT ALL ON plain TO writer; GRANT ALL ON SCHEMA public TO writer;
+                     REVOKE TEMPORARY ON DATABASE {self.database} FROM public; ALTER DATABASE {self.database} SET log_statement = 'ddl'""")
+        self.put(*rows)
+        log = self.server.root / "server.log"
+        before = log.read_text().count("pessoa_given")
+        for table, login in ("plain", self.writer), ("staged", {}):
+            sink = {f"sink.{table}": self.sink(table=table, on_bad_record="skip", **login)["sink.copy"]}
+            self.assertIn("3,497 records written, 0 filtered out, 3 bad", self.catch_up(sink))
+            self.assertEqual(log.read_text().count("pessoa_given") > before, table == "staged")
+        self.assertEqual(*(self.sql(f"SELECT md5(t::text) FROM {table} t ORDER BY id") for table in ("staged", "plain")))
+
     def test_a_bad_record_among_copied_ones_is_found(self):
         self.sql("CREATE TABLE t (id int CHECK (id <> 70), v int)")
         self.put(*({"id": n, "v": "many" if n == 40 else n} for n in range(100)))

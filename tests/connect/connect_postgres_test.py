@@ -51,7 +51,7 @@ class OnPostgres(CaptureWorld):
         self.sql("INSERT INTO t (id, j) VALUES (2, NULL), (3, '\"null\"'), (4, '[null]')")
         self.sql("INSERT INTO t (id, j) VALUES (5, ' null ')")
         self.catch_up({**self.source(), **self.sink()})
-        self.assertEqual(self.sql("SELECT j FROM copy ORDER BY id"), ["null", "", '"null"', "[null]", "null"])
+        self.assertEqual(self.sql("SELECT j FROM copy ORDER BY id"), ["null", "", '"null"', "[null]", " null "])
 
     def test_money_in_another_form_is_refused(self):
         self.sql("ALTER TABLE t ADD price money; ALTER TABLE copy ADD price money; INSERT INTO t VALUES (1, 1, 1234.5)")

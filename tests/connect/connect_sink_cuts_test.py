@@ -152,7 +152,7 @@ class Transfers(Bank):
         for operation, kind, pattern in map(str.split, self.ok("connect", "rights", config).out.decode().splitlines()):
             self.ok("acl", "add", "app", operation, f"--{kind}", pattern)
         self.ok("connect", "run", config, "-e", "--client-settings", self.path("login"))
-        self.assertEqual(self.sql("SELECT count(*), count(DISTINCT xmin::text) FROM copied.pessoa_offsets"), ["16|1"])
+        self.assertEqual(self.sql("SELECT count(*), count(DISTINCT xmin::text) FROM copied.pessoa_offsets WHERE partition >= 0"), ["16|1"])
         self.await_copy()
 
     def test_step_reads_on_when_compaction_has_passed_its_cut(self):

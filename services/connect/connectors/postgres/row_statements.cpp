@@ -12,6 +12,8 @@ namespace pessoa::connect {
 
 namespace {
 
+constexpr const char* staging_table = "pg_temp.pessoa_given";
+
 std::string given_value(size_t field) { return joined("given.c", field); }
 
 // In the text format of COPY.
@@ -111,14 +113,14 @@ std::string row_statements::same_key() const {
   return program::join(conditions, " AND ");
 }
 
-std::string row_statements::upsert(const std::vector<size_t>& replaced) const {
+std::string row_statements::upsert(const std::vector<size_t>& replaced, bool is_staged) const {
   std::vector<std::string> key, updates;
   std::string exact = "true", same_identity = "true";
   for (const auto field : rows_.doubtful)
     exact += " AND " + is_exact(field);
-  auto sql =
-      joined("INSERT INTO ", table_.name, " AS target (", column_names(), ") OVERRIDING SYSTEM VALUE SELECT ",
-             given_values(), " FROM ", given_rows(), " WHERE ", exact);
+  auto sql = joined("INSERT INTO ", table_.name, " AS target (", column_names(),
+                    ") OVERRIDING SYSTEM VALUE SELECT ", given_values(), " FROM ",
+                    is_staged ? joined(staging_table, " AS given") : given_rows(), " WHERE ", exact);
   if (!table_.has_key()) return sql;
   for (size_t field = 0; field < table_.columns.size(); ++field) {
     const auto& column = table_.columns[field];
@@ -148,6 +150,17 @@ std::string row_statements::deletion() const {
 std::string row_statements::copy() const {
   return joined("COPY ", table_.name, " (", column_names(), ") FROM STDIN");
 }
+
+std::string row_statements::stage() const {
+  std::vector<std::string> definitions;
+  definitions.reserve(rows_.fields.size());
+  for (const auto field : rows_.fields)
+    definitions.push_back(joined('c', field, ' ', table_.columns[field].type));
+  return joined("CREATE TABLE ", staging_table, " (", program::join(definitions, ", "), "); COPY ",
+                staging_table, " FROM STDIN");
+}
+
+std::string row_statements::unstage() { return joined("DROP TABLE ", staging_table); }
 
 std::optional<std::string> row_statements::copy_data() const {
   std::string out;

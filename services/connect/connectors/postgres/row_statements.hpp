@@ -24,11 +24,15 @@ public:
   [[nodiscard]] std::string same_key() const;
 
   // It passes over rows that would be rounded, and updates that would change an identity column; they are missing from its count.
-  // An existing row gets the defaults of the columns in `replaced` that the records lack.
-  [[nodiscard]] std::string upsert(const std::vector<size_t>& replaced) const;
+  // An existing row gets the defaults of the columns in `replaced` that the records lack. `is_staged`: the rows are those of
+  // stage(), and the statement has no parameter.
+  [[nodiscard]] std::string upsert(const std::vector<size_t>& replaced, bool is_staged) const;
   [[nodiscard]] std::string deletion() const;
 
   [[nodiscard]] std::string copy() const;
+  // Creates a temporary table, and copies into that. unstage() must follow in the same transaction.
+  [[nodiscard]] std::string stage() const;
+  [[nodiscard]] static std::string unstage();
   // None if a value needs the server's conversion from JSON, as an array does. Requires: no field is doubtful.
   [[nodiscard]] std::optional<std::string> copy_data() const;
 

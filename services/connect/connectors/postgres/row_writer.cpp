@@ -16,6 +16,8 @@ constexpr const char* undo_attempt = "ROLLBACK TO attempt; RELEASE attempt";
 
 // For fewer, its further round trip costs more than it saves.
 constexpr size_t copied_rows_min = 32;
+// Likewise for a table that is created and dropped.
+constexpr size_t staged_rows_min = 1000;
 
 // None: the fault is not known to lie in a row. Messages are translated, so the server's routine tells cases of one SQLSTATE apart.
 std::optional<refusal::cause> cause_of(const std::string& state, const std::string& routine) {
@@ -105,33 +107,48 @@ result<rejections> row_writer::find_undeleted(const row_statements& done) {
 
 // -- storing ---
 
-// False: nothing is stored. COPY knows no rules, policies or conflicts, so a table with a key gets only its first load that way.
-result<bool> row_writer::try_copy(const row_statements& sql) {
-  const auto& rows = sql.rows();
-  if (rows.deletes || rows.records.size() < copied_rows_min || !rows.doubtful.empty() || table_.has_triggers
-      || table_.has_rules_or_policies || (table_.has_key() && to_.is_loading != true))
-    return false;
-  const auto data = sql.copy_data();
-  if (!data) return false;
+// COPY knows no rules, policies or conflicts, so a table with a key gets only its first load that way.
+bool row_writer::takes_copy() const {
+  return !table_.has_triggers && !table_.has_rules_or_policies
+         && (!table_.has_key() || to_.is_loading == true);
+}
+
+// False: nothing is stored.
+result<bool> row_writer::try_copy(const row_statements& sql, const std::string& data) {
   if (!table_.has_key()) {
-    PESSOA_CHECK(server_.copy(sql.copy(), *data));
+    PESSOA_CHECK(server_.copy(sql.copy(), data));
     return true;
   }
-  const auto copied = server_.copy("SAVEPOINT load; " + sql.copy(), *data);
+  const auto copied = server_.copy("SAVEPOINT load; " + sql.copy(), data);
   if (!copied && copied.error().code == ec::disconnected) return copied.error();
   to_.is_loading = copied.ok();
   PESSOA_CHECK(server_.query(copied ? "RELEASE load" : "ROLLBACK TO load; RELEASE load"));
   return copied.ok();
 }
 
+result<pg_rows> row_writer::upsert_staged(const row_statements& sql, const std::vector<size_t>& replaced,
+                                          const std::string& data) {
+  PESSOA_CHECK(server_.copy(sql.stage(), data));
+  PESSOA_TRY(auto done, server_.query(sql.upsert(replaced, true)));
+  PESSOA_CHECK(server_.query(row_statements::unstage()));
+  return done;
+}
+
 result<rejections> row_writer::execute(const row_group& next) {
   const row_statements sql{table_, parser_, next};
-  PESSOA_TRY(const bool is_copied, try_copy(sql));
+  const bool may_stage = table_.may_stage && next.records.size() >= staged_rows_min;
+  const bool wants_copy = may_stage || (takes_copy() && next.records.size() >= copied_rows_min);
+  const auto data = wants_copy && !next.deletes && !next.fields.empty() && next.doubtful.empty()
+                        ? sql.copy_data()
+                        : std::nullopt;
+  PESSOA_TRY(const bool is_copied, data&& takes_copy() ? try_copy(sql, *data) : false);
   if (is_copied) return rejections{};
   const auto replaced =
       rules_.updates_partially ? std::vector<size_t>{} : to_.columns.find_replaced(table_, to_);
-  PESSOA_TRY(const auto done,
-             server_.query(next.deletes ? sql.deletion() : sql.upsert(replaced), {sql.parameter()}));
+  PESSOA_TRY(const auto done, data&& may_stage
+                                  ? upsert_staged(sql, replaced, *data)
+                                  : server_.query(next.deletes ? sql.deletion() : sql.upsert(replaced, false),
+                                                  {sql.parameter()}));
   if (done.affected() >= next.records.size()) return rejections{};
   return next.deletes ? find_undeleted(sql) : find_unwritten(sql);
 }

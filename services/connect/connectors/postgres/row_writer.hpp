@@ -54,7 +54,10 @@ public:
                                             const std::set<size_t>& superseded);
 
 private:
-  result<bool> try_copy(const row_statements& sql);
+  [[nodiscard]] bool takes_copy() const;
+  result<bool> try_copy(const row_statements& sql, const std::string& data);
+  result<pg_rows> upsert_staged(const row_statements& sql, const std::vector<size_t>& replaced,
+                                const std::string& data);
   result<rejections> execute(const row_group& next);
   result<rejections> find_rounded(const row_statements& done);
   result<rejections> find_unwritten(const row_statements& done);

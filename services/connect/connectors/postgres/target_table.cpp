@@ -32,6 +32,7 @@ std::string target_query() {
       OR EXISTS (SELECT FROM pg_constraint WHERE c.oid IN (conrelid, confrelid) AND contype IN ('f', 'x')),
     c.relhasrules OR row_security_active(c.oid),
     EXISTS (SELECT FROM pg_replication_slots WHERE database = current_database()),
+    has_database_privilege(current_database(), 'TEMPORARY'),
     current_setting('server_version_num'),
     array_to_string(ARRAY(SELECT c.oid UNION SELECT relid::oid FROM pg_partition_ancestors(c.oid)
                           UNION SELECT relid::oid FROM pg_partition_tree(c.oid)), ' ')
@@ -126,7 +127,7 @@ result<target_table> target_table::find(pg_connection& server, const table_name&
        {&out.schema_exists, &out.may_use_schema, &out.may_create, &out.is_table, &out.may_alter,
         &out.may_insert, &out.may_change, &out.rule_replaces_inserts, &out.policies_refuse_inserts,
         &out.key_is_deferrable, &out.has_triggers, &out.has_child_tables, &out.constrains_across_rows,
-        &out.has_rules_or_policies, &out.is_database_captured})
+        &out.has_rules_or_policies, &out.is_database_captured, &out.may_stage})
     *flag = found.flag(0, next++);
   out.server_version = static_cast<int>(found.number(0, next++));
   out.family = joined(' ', found.view(0, next++), ' ');

@@ -68,6 +68,7 @@ struct target_table {
   bool constrains_across_rows = false; // by another unique index, an exclusion or a foreign key
   bool has_rules_or_policies = false;
   bool is_database_captured = false; // it has a logical slot, which no dump or clone takes along
+  bool may_stage = false;            // in a temporary table
 };
 
 // Marks the columns that only records fill, so that a record without the field clears them.
