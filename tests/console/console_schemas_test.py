@@ -170,7 +170,7 @@ class Open(SchemaWorld):
         self.api = self.start_console("--registry", other.url)
         self.put(*[(None, binary(70, n, "cup")) for n in range(50)])
         other.fault = lambda request: (503, "")
-        self.assertEqual(len(self.api.get(RECORDS + "decode=true")["records"]), 50)
+        self.assertEqual(len(self.api.get(RECORDS + "decode=true&offset=4")["records"]), 50)
         self.assertLess(len(other.requests), 10)
         self.assertEqual(self.api.request("GET", RECORDS + "decode=true&where=id=7").status, 503)
         self.assertEqual(self.api.request("GET", RECORDS + "offset=4&decode=true&onBadRecord=skip&where=id=7").status, 503)

@@ -111,7 +111,7 @@ class Mock(RecordsWorld):
         self.assertEqual({path for path, _ in self.requests},
                          {"/schemas/ids/7?subject=orders-value", "/subjects/orders-value/versions/latest"})
         for answer in (MISSING, (200, {"schema": "{"}), (200, {"schema": "", "schemaType": "XML"})):
-            self.answer = lambda path, answer=answer: answer
+            self.answer = lambda path, answer=answer: MISSING if path.endswith("/latest") else answer
             self.assertIn(b"bad records skipped: 1", self.ok(*skipping).err)
 
     def test_a_schema_with_rules_for_writers_encodes_nothing(self):
