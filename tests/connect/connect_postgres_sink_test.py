@@ -409,7 +409,7 @@ class OnPostgres(SinkWorld):
         self.put({"id": 2})
         self.database = self.new_database()
         sink = self.sink(source="shop", create=True)
-        said = self.is_blocked(sink, "would lack the records of topic shop.t").err.decode()
+        said = self.check_finds(sink, "would lack the records of topic shop.t").err.decode()
         self.sql(re.findall(r"without the earlier ones, run: (.*)", said)[-1])
         self.catch_up(sink)
         self.assertEqual(self.sql("TABLE t"), ["2"])

@@ -146,11 +146,35 @@ class Select(CaptureWorld):
         self.assertEqual(self.copied(), ["1|"])
 
     def test_a_new_source_blocks_at_a_field_that_its_first_lines_lack(self):
-        Path(self.path("lines")).write_text('{"id":1}\n')
         source = {"type": "file", "paths": self.path("lines"), "topic": "lines"}
+        Path(self.path("lines")).touch()
+        self.catch_up({"source.lines": {**source, "select": "id, discount"}})
+        Path(self.path("lines")).write_text('{"id":1}\n')
         self.is_blocked({"source.lines": {**source, "select": "id, discount"}}, "discount, which no record for topic lines has")
-        self.catch_up({"source.lines": {**source, "select": "id, coalesce(discount, 0) AS discount"}})
-        self.assertEqual(self.values("lines"), ['{"id":1,"discount":0}'])
+        self.catch_up({"source.lines": {**source, "select": "id, coalesce(discount, NULL) AS discount"}})
+        self.assertEqual(self.values("lines"), ['{"id":1,"discount":null}'])
+
+    def test_a_field_that_a_record_has_shown_may_be_absent_until_select_changes(self):
+        lines = Path(self.path("lines"))
+
+        def both(select):
+            return {"source.lines": {"type": "file", "paths": str(lines), "topic": "shop.t", "select": select}}, self.sink(select=select)
+
+        for line in '{"id":1,"v":1}', '{"id":2}':
+            with lines.open("a") as file:
+                print(line, file=file)
+            self.assertNotIn("warning", self.catch_up(both("id, v")[0]))
+        self.catch_up(both("id, v")[1])
+        self.ok("topic", "truncate", "shop.t", "--yes")
+        self.put({"id": 3})
+        self.ok("connect", "check", self.config(both("id, v")[1]))
+        self.catch_up(both("id, v")[1])
+        self.assertEqual(self.copied(), ["1|1", "2|", "3|"])
+        self.put({"id": 4})
+        with lines.open("a") as file:
+            print('{"id":5}', file=file)
+        for changed in both("id, rebate AS v"):
+            self.is_blocked(changed, "select reads rebate")
 
     def test_a_filtered_stream_must_say_whether_it_deletes_rows(self):
         self.put({"id": 1, "v": 1}, {"id": 1, "v": 0})

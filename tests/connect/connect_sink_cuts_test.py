@@ -155,6 +155,18 @@ class Transfers(Bank):
         self.assertEqual(self.sql("SELECT count(*), count(DISTINCT xmin::text) FROM copied.pessoa_offsets WHERE partition >= 0"), ["16|1"])
         self.await_copy()
 
+    def test_the_staged_batches_of_a_step_share_their_locks(self):
+        self.open_accounts(4800)
+        self.sql("""CREATE TABLE seen (locks int);
+                    CREATE FUNCTION count_locks() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+                      INSERT INTO seen SELECT count(*) FROM pg_locks WHERE pid = pg_backend_pid() AND mode = 'AccessExclusiveLock';
+                      RETURN NULL; END $$;
+                    CREATE TRIGGER counting AFTER INSERT ON copied.checking EXECUTE FUNCTION count_locks()""")
+        self.catch_up(self.bank(partitions=4))
+        self.catch_up(self.copy())
+        self.await_copy()
+        self.assertEqual(self.sql("SELECT count(*) > 1, count(DISTINCT locks) FROM seen WHERE locks > 0"), ["t|1"])
+
     def test_step_reads_on_when_compaction_has_passed_its_cut(self):
         self.open_accounts(10_000)
         self.sql("UPDATE savings SET note = repeat(md5(id::text), 20)")

@@ -107,7 +107,8 @@ public:
                   }));
     }
     if (cluster_ != nullptr) check_schemas(of, *instance, committed, report);
-    if (cluster_ != nullptr && of.make_selection) check_selection(of, *instance, context, report);
+    if (cluster_ != nullptr && of.make_selection)
+      check_selection(of, *instance, context, committed.checked_topics(of), report);
     report.problems.insert(report.problems.end(), in_cluster.problems.begin(), in_cluster.problems.end());
     report.notes.insert(report.notes.end(), in_cluster.notes.begin(), in_cluster.notes.end());
     print_report(term, report, config_);
@@ -187,7 +188,7 @@ private:
   // -- select ---
 
   void check_selection(const definition& of, connector& instance, const check_context& context,
-                       check_report& report) const {
+                       const std::set<std::string>& checked_topics, check_report& report) const {
     const auto conversion = of.make_conversion ? of.make_conversion(*cluster_) : nullptr;
     const auto selection = of.make_selection(*cluster_, conversion);
     auto* judge = dynamic_cast<judging_sink*>(&instance);
@@ -198,7 +199,8 @@ private:
       if (auto* to = dynamic_cast<sink*>(&instance); to != nullptr && report.problems.empty())
         if (const auto emptying = to->how_to_empty(partition))
           add_problem(report, selection->open_input(partition.topic, !emptying->empty()));
-      add_problem(report, selection->preview_input(partition.topic, report.notes));
+      add_problem(report, selection->preview_input(
+                              partition.topic, checked_topics.contains(partition.topic.name), report.notes));
       if (judge != nullptr && report.problems.empty())
         add_problem(report, judge_first_results(partition.topic, conversion.get(), *selection, *judge));
     }

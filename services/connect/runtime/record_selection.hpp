@@ -29,12 +29,12 @@ public:
   virtual result<std::optional<key_and_value>> apply(const client::received& record) = 0;
   // For a record that apply() has refused: the tombstone of its row, if the topic is a table and the key can be computed.
   virtual std::optional<key_and_value> deletion_of_bad(const client::received& record) = 0;
-  // Before the results of apply() are stored. Error: blocked, if the statement misspells a name of the topic's records.
-  // `is_first_run`: a source's task has committed nothing yet.
-  virtual result<void> check_names(const std::string& topic, bool is_first_run) = 0;
+  // Before the results of apply() are stored. Error: blocked, if the statement misspells a name of the topic's records; or if it has
+  // one that they lack, unless `was_checked`. True: the records have shown the names, so it is checked from now on.
+  virtual result<bool> check_names(const std::string& topic, bool was_checked) = 0;
 
   // For `check`. Of a sink's topic, it tries the first records, and shows some results as notes.
-  virtual result<void> preview_input(const client::topic_info& topic, notes& shown) = 0;
+  virtual result<void> preview_input(const client::topic_info& topic, bool was_checked, notes& shown) = 0;
   virtual result<void> check_output(const std::string& topic, bool has_tables) = 0;
 };
 

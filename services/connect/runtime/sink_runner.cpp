@@ -308,18 +308,21 @@ routine<void> sink_runner::flush(session& at) {
   }
   if (!context_.of().transform && !at.form.is_converted && !has_repeats)
     gathered.ready = gathered.entries.size();
-  const std::function<result<void>()> transform =
+  const std::function<result<bool>()> transform =
       [all = at.gathered, of = context_.options.of, appends, topic = at_.topic,
-       growth_max = context_.options.memory_bytes / 2]() -> result<void> {
+       was_checked = share_->checked_topics.contains(at_.topic),
+       growth_max = context_.options.memory_bytes / 2]() -> result<bool> {
     if (of->selection) PESSOA_CHECK(of->selection->follow_input(topic, all->slices));
     PESSOA_CHECK(all->transform(*of, appends, growth_max));
-    return of->selection ? of->selection->check_names(topic, false) : result<void>{};
+    return of->selection ? of->selection->check_names(topic, was_checked) : false;
   };
   size_t count_max = SIZE_MAX;
   for (size_t first = 0; at.from < at.next;) {
     PESSOA_ASSERT(first <= gathered.ready, describe(at.from), first, gathered.ready);
-    if (first == gathered.ready && first < gathered.entries.size())
-      PESSOA_AWAIT_CHECK(context_.call<void>(transform));
+    if (first == gathered.ready && first < gathered.entries.size()) {
+      PESSOA_AWAIT_TRY(const bool is_checked, context_.call<bool>(transform));
+      if (is_checked) PESSOA_AWAIT_CHECK(save_checked_select());
+    }
     PESSOA_AWAIT_TRY(first, write_part(at, first, count_max));
   }
   if (gathered.has_skipped_repeats)
@@ -328,6 +331,15 @@ routine<void> sink_runner::flush(session& at) {
                      {}});
   at.clear();
   context_.cluster.step_within(duration::zero());
+  co_return result<void>{};
+}
+
+routine<void> sink_runner::save_checked_select() {
+  if (share_->checked_topics.contains(at_.topic)) co_return result<void>{};
+  const std::vector<client::record> records(
+      1, position_record(0, joined(checked_select_prefix, at_.topic), select_checksum(context_.of())));
+  PESSOA_AWAIT_CHECK(context_.writer.write(context_.state_topic.info.name, records));
+  share_->checked_topics.insert(at_.topic);
   co_return result<void>{};
 }
 

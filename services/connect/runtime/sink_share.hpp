@@ -13,6 +13,7 @@ struct sink_share {
   std::map<const task*, size_t> gathering;         // bytes that wait for their batch to fill
   size_t buffered_bytes = 0;                       // those, and the batches in flight
   std::map<client::topic_partition, int64_t> ends; // with -e: where to stop
+  std::set<std::string> checked_topics;            // see stored_state
   positions marks;                                 // as the state topic has them
   bool is_judging_input = false;                   // see replaced_input.hpp
   std::map<topic_id, client::key_survey> surveys;  // of the topics that it keeps as tables

@@ -87,6 +87,7 @@ routine<positions> source_runner::read_positions(session& at, int64_t end) {
   PESSOA_AWAIT_CHECK(read_up_to(context_.cluster, context_.state_topic, number_, end, apply));
   at.doubts = take_doubts(stored.positions);
   if (const auto doubt = first_doubt(context_.of().name, at.doubts, stopping_doubt_prefix)) co_return *doubt;
+  *at.checked_topics = stored.checked_topics(context_.of());
   at.had_positions = !stored.positions.empty();
   at.had_no_ids = at.had_positions && stored.written_ids.empty();
   stored.positions.insert(at.doubts.begin(), at.doubts.end());

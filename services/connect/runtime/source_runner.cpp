@@ -69,15 +69,19 @@ uint64_t transform_batch(const definition& of, source_batch& batch, int64_t now_
   return filtered;
 }
 
-result<uint64_t> select_batch(const definition& of, bool has_tables, bool is_first_run,
+// It adds to `checked_topics`, and to the batch's positions.
+result<uint64_t> select_batch(const definition& of, bool has_tables, std::set<std::string>& checked_topics,
                               topic_descriptions& changed, source_batch& batch, int64_t now_ms) {
   PESSOA_CHECK(of.selection->open_outputs(batch, has_tables, changed));
   std::set<std::string> topics;
   for (const auto& each : batch.records)
     topics.insert(each.topic);
   const auto filtered = transform_batch(of, batch, now_ms);
-  for (const auto& topic : topics)
-    PESSOA_CHECK(of.selection->check_names(topic, is_first_run));
+  for (const auto& topic : topics) {
+    PESSOA_TRY(const bool is_checked, of.selection->check_names(topic, checked_topics.contains(topic)));
+    if (is_checked && checked_topics.insert(topic).second)
+      batch.positions[joined(checked_select_prefix, topic)] = select_checksum(of);
+  }
   return filtered;
 }
 
@@ -226,7 +230,7 @@ pending<source_runner::read_batch> source_runner::read(const session& at) {
   const auto bytes =
       std::min<size_t>(options.memory_bytes / 16 / static_cast<size_t>(options.of->tasks), 1 << 20);
   return context_.call<read_batch>([from = at.from, of = options.of, bytes, wait = options.commit_interval,
-                                    is_first_run = !at.had_positions,
+                                    checked_topics = at.checked_topics,
                                     now = context_.cluster.core()->wall()]() -> result<read_batch> {
     read_batch out;
     PESSOA_TRY(out.batch, (*from)->read(bytes, wait));
@@ -237,8 +241,8 @@ pending<source_runner::read_batch> source_runner::read(const session& at) {
       out.obstacle = obstructed->obstacle();
     if (auto* reading = dynamic_cast<reading_source*>(from->get())) out.offsets = reading->take_offsets();
     if (of->selection) {
-      PESSOA_TRY(out.filtered, select_batch(*of, (*from)->takes_snapshots(), is_first_run, out.descriptions,
-                                            out.batch, now.value()));
+      PESSOA_TRY(out.filtered, select_batch(*of, (*from)->takes_snapshots(), *checked_topics,
+                                            out.descriptions, out.batch, now.value()));
     } else if (of->transform) {
       out.filtered = transform_batch(*of, out.batch, now.value());
     }

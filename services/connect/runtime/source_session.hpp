@@ -35,6 +35,8 @@ struct source_runner::session {
   std::shared_ptr<std::atomic<int64_t>> end = std::make_shared<std::atomic<int64_t>>(0); // of the positions
   std::map<std::string, std::string> written_ids;                                        // by name
   std::map<std::string, int32_t> key_ids;
+  // See stored_state. After the opening, only the connector's thread uses it.
+  std::shared_ptr<std::set<std::string>> checked_topics = std::make_shared<std::set<std::string>>();
   bool had_positions = false;
   bool had_no_ids = false; // beside its positions: release 0.3 stored none
   std::set<std::string> compacted_topics;

@@ -51,10 +51,13 @@ result<void> stored_state::apply(const client::received& record) {
   last_offset = record.offset;
   if (key.starts_with(position_prefix)) {
     std::string name{key.substr(position_prefix.size())};
+    const bool is_of_select = name.starts_with(checked_select_prefix);
+    if (is_of_select) name.erase(0, checked_select_prefix.size());
+    auto& into = is_of_select ? checked_selects : positions;
     if (record.value)
-      positions.insert_or_assign(std::move(name), *record.value);
+      into.insert_or_assign(std::move(name), *record.value);
     else
-      positions.erase(name);
+      into.erase(name);
     return {};
   }
   const auto output = [&] {
@@ -95,6 +98,15 @@ std::string stored_state::differences(const definition& from) const {
   std::string out;
   for (const auto& [key, checksum] : differing)
     out += (out.empty() ? "" : ", ") + key;
+  return out;
+}
+
+std::string select_checksum(const definition& of) { return std::to_string(of.digest.at("select")); }
+
+std::set<std::string> stored_state::checked_topics(const definition& of) const {
+  std::set<std::string> out;
+  for (const auto& [topic, checksum] : checked_selects)
+    if (of.make_selection && checksum == select_checksum(of)) out.insert(topic);
   return out;
 }
 

@@ -31,6 +31,9 @@ inline constexpr std::string_view deletion_mark_prefix = "began/";
 // that release 0.6 has stored for a sink that went on although that topic was replaced.
 inline constexpr std::string_view input_prefix = "input/", replacement_warning_prefix = "replaced/";
 
+// Likewise, also of a source: the checksum of the `select` whose names the topic's records have shown.
+inline constexpr std::string_view checked_select_prefix = "pessoa.select/";
+
 // A connector keeps the number with which it began. With 0, it may have written topics whose ids it has not stored.
 // Before 2, its `select` may have computed other results (sql::find_changed_results).
 inline constexpr int32_t rules_for_replaced_inputs = 1, rules_for_whole_quotients = 2,
@@ -53,6 +56,7 @@ struct stored_state {
   std::vector<std::string> topics;
   std::map<std::string, reported> tasks;
   connect::positions positions;
+  connect::positions checked_selects;             // by topic; no connector gets them
   std::map<std::string, std::string> written_ids; // by name: the topics that the positions belong to
   int32_t written_partition = 0;                  // of the record with these ids
   int64_t written_offset = -1;
@@ -63,9 +67,14 @@ struct stored_state {
   result<void> apply(const client::received& record);
   // The keys of the settings that differ, joined with commas.
   [[nodiscard]] std::string differences(const definition& from) const;
+  // The topics whose records have shown the names of its present `select`.
+  [[nodiscard]] std::set<std::string> checked_topics(const definition& of) const;
   // Of a sink, about its present topics.
   [[nodiscard]] notes warnings() const;
 };
+
+// Requires: it has a `select`.
+std::string select_checksum(const definition& of);
 
 // A connector's name is part of its topic's.
 inline constexpr size_t connector_name_bytes_max = 48;

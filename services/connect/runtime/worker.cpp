@@ -139,6 +139,7 @@ routine<void> worker::set_up() {
     if (stored) {
       state_at_start_ = *stored;
       sink_->marks = stored->positions;
+      sink_->checked_topics = stored->checked_topics(context_.of());
       PESSOA_AWAIT(auto ends, find_input_ends(context_));
       if (ends) sink_->ends = std::move(*ends);
       if (!ends) failure = ends.error();

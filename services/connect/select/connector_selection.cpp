@@ -42,14 +42,6 @@ public:
   connector_selection(selection_rules rules, client::cluster cluster,
                       std::shared_ptr<record_conversion> conversion)
       : rules_(std::move(rules)), cluster_(std::move(cluster)), conversion_(std::move(conversion)) {}
-  connector_selection(const connector_selection&) = delete;
-  connector_selection& operator=(const connector_selection&) = delete;
-
-  // A worker that ends before its sample of a topic is full warns then.
-  ~connector_selection() override {
-    for (auto& [name, topic] : topics_)
-      if (!topic.records.find_misspelling(topic.refuses_unknown_names())) warn(topic.take_warnings(true));
-  }
 
   void keep_former_results() override { keeps_former_results_ = true; }
 
@@ -63,14 +55,15 @@ public:
     if (topic->is_table)
       return blocked(joined("the destination only appends, so it would not learn that a row of ", info.name,
                             " has stopped matching WHERE"),
-                     joined("to append each version that matches, write FROM changes(", quoted_name,
+                     joined("to append each version that matches, and no deletions, write FROM changes(",
+                            quoted_name,
                             "); to get deletions too, filter in a view, and let the sink read its output"));
     if (!deletes || !rules_.updates_rows) return {};
     return blocked(
         joined("topic ", info.name,
                " is not compacted, so a record that fails WHERE would leave an earlier row with its key"),
         joined("write FROM latest(", quoted_name, ") if it should delete that row, or FROM changes(",
-               quoted_name, ") if not"));
+               quoted_name, ") if neither it nor a tombstone should"));
   }
 
   // A writer publishes a description, or registers a schema, before the records that need it.
@@ -129,15 +122,14 @@ public:
     return topic.deletes_unmatched ? topic.records.deletion_of_bad(record) : std::nullopt;
   }
 
-  result<void> check_names(const std::string& name, bool is_first_run) override {
+  result<bool> check_names(const std::string& name, bool was_checked) override {
     auto& topic = topics_.at(name);
-    topic.is_first_run = is_first_run;
-    PESSOA_CHECK(refuse_misspelling(name, topic));
-    warn(topic.take_warnings(false));
-    return {};
+    PESSOA_CHECK(refuse_misspelling(name, topic, was_checked));
+    warn(topic.records.take_warnings());
+    return topic.records.has_read_values();
   }
 
-  result<void> preview_input(const client::topic_info& info, notes& shown) override {
+  result<void> preview_input(const client::topic_info& info, bool was_checked, notes& shown) override {
     PESSOA_TRY(auto* topic, open(info.name, info.id, client::is_compacted(info)));
     PESSOA_CHECK(follow_input(info.name, {}));
     preview tried;
@@ -145,11 +137,11 @@ public:
     PESSOA_CHECK(read_while(
         info.name, scan, [&] { return tried.records < previewed_records_max; },
         [&](const client::received& record) { tried.add(record, topic->records.apply(record, false)); }));
-    PESSOA_CHECK(refuse_misspelling(info.name, *topic));
+    PESSOA_CHECK(refuse_misspelling(info.name, *topic, was_checked));
     shown.push_back(joined("select passes ", tried.passed, " of the first ", tried.records,
                            " records of topic ", info.name,
                            tried.bad > 0 ? joined(", and finds ", tried.bad, " bad") : ""));
-    for (const auto& list : {tried.lines, topic->take_warnings(true)})
+    for (const auto& list : {tried.lines, topic->records.take_warnings()})
       shown.insert(shown.end(), list.begin(), list.end());
     return {};
   }
@@ -163,19 +155,12 @@ private:
     explicit open_topic(select_statement statement) : records(std::move(statement)) {}
     topic_selection records;
     std::string id; // empty for a source, whose records are not in the topic yet
-    bool is_table = false, deletes_unmatched = false, is_first_run = false;
+    bool is_table = false, deletes_unmatched = false;
     std::optional<client::scan> ahead; // kept while a name is missing, so that a retry reads only new records
     std::set<std::string> read_columns; // see sql::read_columns::to_record
     // -- of a sink, when it last looked for the description ---
     std::optional<uint64_t> columns_digest;
     schema_names met_schemas;
-
-    notes take_warnings(bool at_end) { return records.take_warnings(at_end, !refuses_unknown_names()); }
-    // A source that goes on cannot look at the records that it has sent before.
-    [[nodiscard]] bool refuses_unknown_names() const {
-      const auto& described = records.statement().values->sources.front().description;
-      return !id.empty() || is_first_run || (described && !described->is_open);
-    }
   };
 
   struct preview {
@@ -313,9 +298,9 @@ private:
   }
 
   // As in a query that ends, the name is right if any record of the topic has it.
-  result<void> refuse_misspelling(const std::string& name, open_topic& topic) {
+  result<void> refuse_misspelling(const std::string& name, open_topic& topic, bool was_checked) {
     auto& records = topic.records;
-    const auto find = [&] { return records.find_misspelling(topic.refuses_unknown_names()); };
+    const auto find = [&] { return records.find_misspelling(!was_checked); };
     if (!find()) return {};
     if (!topic.id.empty()) {
       const auto read = read_while(
@@ -327,11 +312,13 @@ private:
     const auto wrong = find();
     if (!wrong) return {};
     const bool is_unknown = wrong->found.empty();
-    return blocked(
-        joined("select reads ", wrong->written, ", which no record ", topic.id.empty() ? "for" : "of",
-               " topic ", name, " has", is_unknown ? wrong->others : ", but some have " + wrong->found),
-        joined(is_unknown ? "correct the name" : "write " + wrong->found,
-               "; or, if the absent field is meant, also test it with IS NULL; then restart the worker"));
+    return blocked(joined("select reads ", wrong->written, ", which no record ",
+                          topic.id.empty() ? "for" : "of", " topic ", name, " has",
+                          topic.id.empty() ? " so far" : "",
+                          is_unknown ? wrong->others : ", but some have " + wrong->found),
+                   joined(is_unknown ? "correct the name" : "write " + wrong->found,
+                          "; or, if the absent field is meant, write coalesce(", wrong->written,
+                          ", NULL) or also test it with IS NULL; then restart the worker"));
   }
 
   selection_rules rules_;

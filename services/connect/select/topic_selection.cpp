@@ -37,6 +37,7 @@ topic_selection::topic_selection(select_statement statement) { replace(std::move
 
 void topic_selection::replace(select_statement statement) {
   readers_.clear();
+  has_read_values_ = false;
   statement_ = std::move(statement);
   readers_.emplace_back(*statement_.values);
   if (statement_.key) readers_.emplace_back(*statement_.key);
@@ -64,7 +65,9 @@ std::optional<key_and_value> topic_selection::select(const client::received& rec
     return statement_.read_as == sql::source_syntax::reading::changes ? std::nullopt : deletion_of(record);
   const auto& plan = *statement_.values;
   auto& reader = readers_.front().applied;
-  if (!reader.read(record, row_) || !sql::all_hold(plan.where, reader.alone(row_)))
+  const bool is_read = reader.read(record, row_);
+  has_read_values_ = true;
+  if (!is_read || !sql::all_hold(plan.where, reader.alone(row_)))
     return deletes_unmatched ? deletion_of(record) : std::nullopt;
   key_and_value out;
   switch (statement_.form) {
@@ -121,13 +124,9 @@ void topic_selection::look_at(const client::received& record) {
   }
 }
 
-notes topic_selection::take_warnings(bool at_end, bool of_names) {
-  notes out;
-  for (auto& each : readers_)
-    if (of_names) out.append_range(each.applied.take_warnings(at_end));
-  if (statement_.values->zone.take_notice())
-    out.emplace_back("a time without a zone is read as UTC; set time_zone to choose a zone");
-  return out;
+notes topic_selection::take_warnings() {
+  if (!statement_.values->zone.take_notice()) return {};
+  return {"a time without a zone is read as UTC; set time_zone to choose a zone"};
 }
 
 } // namespace pessoa::connect

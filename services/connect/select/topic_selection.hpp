@@ -25,8 +25,8 @@ public:
   // Notes the names of a record that is not applied.
   void look_at(const client::received& record);
 
-  // `of_names`: also of those that the first records lack.
-  notes take_warnings(bool at_end, bool of_names);
+  notes take_warnings();
+  [[nodiscard]] bool has_read_values() const { return has_read_values_; }
   [[nodiscard]] const select_statement& statement() const { return statement_; }
 
 private:
@@ -42,6 +42,7 @@ private:
   select_statement statement_;
   std::deque<readers> readers_; // of the values, and then of the key
   sql::source_row row_;
+  bool has_read_values_ = false;
 };
 
 } // namespace pessoa::connect

@@ -407,6 +407,9 @@ private:
       surveyed = plan_table(to.table, rules_);
     }
     PESSOA_TRY(const auto plan, std::move(surveyed));
+    if (plan.report.problems.empty() && !to.table.exists()
+        && std::ranges::any_of(partitions, [](const auto& each) { return each.group_offset > 0; }))
+      return lacks_passed_records(topic, to, plan);
     const auto append = [](auto& list, const auto& more) {
       list.insert(list.end(), more.begin(), more.end());
     };

@@ -1,5 +1,6 @@
 #include "services/connect/connectors/postgres/row_statements.hpp"
 
+#include "schema/base/crc32c.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/json_string.hpp"
 #include "services/connect/connectors/postgres/rounding.hpp"
@@ -11,8 +12,6 @@
 namespace pessoa::connect {
 
 namespace {
-
-constexpr const char* staging_table = "pg_temp.pessoa_given";
 
 std::string given_value(size_t field) { return joined("given.c", field); }
 
@@ -120,7 +119,7 @@ std::string row_statements::upsert(const std::vector<size_t>& replaced, bool is_
     exact += " AND " + is_exact(field);
   auto sql = joined("INSERT INTO ", table_.name, " AS target (", column_names(),
                     ") OVERRIDING SYSTEM VALUE SELECT ", given_values(), " FROM ",
-                    is_staged ? joined(staging_table, " AS given") : given_rows(), " WHERE ", exact);
+                    is_staged ? staging_table() + " AS given" : given_rows(), " WHERE ", exact);
   if (!table_.has_key()) return sql;
   for (size_t field = 0; field < table_.columns.size(); ++field) {
     const auto& column = table_.columns[field];
@@ -151,16 +150,27 @@ std::string row_statements::copy() const {
   return joined("COPY ", table_.name, " (", column_names(), ") FROM STDIN");
 }
 
-std::string row_statements::stage() const {
+std::string row_statements::staged_columns() const {
   std::vector<std::string> definitions;
   definitions.reserve(rows_.fields.size());
   for (const auto field : rows_.fields)
     definitions.push_back(joined('c', field, ' ', table_.columns[field].type));
-  return joined("CREATE TABLE ", staging_table, " (", program::join(definitions, ", "), "); COPY ",
-                staging_table, " FROM STDIN");
+  return program::join(definitions, ", ");
 }
 
-std::string row_statements::unstage() { return joined("DROP TABLE ", staging_table); }
+// A transaction keeps the locks of each table that it has dropped, so its batches share one.
+std::string row_statements::staging_table() const {
+  return joined("pg_temp.pessoa_given_", crc32c(as_bytes(staged_columns())));
+}
+
+// Only a table that was truncated under the same savepoint is emptied in place by unstage().
+std::string row_statements::stage() const {
+  const auto table = staging_table();
+  return joined("CREATE TEMPORARY TABLE IF NOT EXISTS ", table, " (", staged_columns(), ") ON COMMIT DROP; ",
+                unstage(), "; COPY ", table, " FROM STDIN");
+}
+
+std::string row_statements::unstage() const { return "TRUNCATE " + staging_table(); }
 
 std::optional<std::string> row_statements::copy_data() const {
   std::string out;

@@ -30,14 +30,16 @@ public:
   [[nodiscard]] std::string deletion() const;
 
   [[nodiscard]] std::string copy() const;
-  // Creates a temporary table, and copies into that. unstage() must follow in the same transaction.
+  // Copies into a temporary table, which lasts until the end of the transaction.
   [[nodiscard]] std::string stage() const;
-  [[nodiscard]] static std::string unstage();
+  [[nodiscard]] std::string unstage() const;
   // None if a value needs the server's conversion from JSON, as an array does. Requires: no field is doubtful.
   [[nodiscard]] std::optional<std::string> copy_data() const;
 
 private:
   [[nodiscard]] std::string column_names() const;
+  [[nodiscard]] std::string staged_columns() const;
+  [[nodiscard]] std::string staging_table() const;
 
   const target_table& table_;
   const row_parser& parser_;

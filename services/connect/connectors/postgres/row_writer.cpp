@@ -16,7 +16,7 @@ constexpr const char* undo_attempt = "ROLLBACK TO attempt; RELEASE attempt";
 
 // For fewer, its further round trip costs more than it saves.
 constexpr size_t copied_rows_min = 32;
-// Likewise for a table that is created and dropped.
+// Likewise for a temporary table.
 constexpr size_t staged_rows_min = 1000;
 
 // None: the fault is not known to lie in a row. Messages are translated, so the server's routine tells cases of one SQLSTATE apart.
@@ -130,7 +130,7 @@ result<pg_rows> row_writer::upsert_staged(const row_statements& sql, const std::
                                           const std::string& data) {
   PESSOA_CHECK(server_.copy(sql.stage(), data));
   PESSOA_TRY(auto done, server_.query(sql.upsert(replaced, true)));
-  PESSOA_CHECK(server_.query(row_statements::unstage()));
+  PESSOA_CHECK(server_.query(sql.unstage()));
   return done;
 }
 
