@@ -5,6 +5,9 @@
 #include <nlohmann/json.hpp>
 #include <simdjson.h>
 
+#include <algorithm>
+#include <cstring>
+
 namespace pessoa::types {
 
 namespace {
@@ -13,24 +16,37 @@ bool is_json_separator(char c) {
   return c == ' ' || c == '\t' || c == '\r' || c == '\n' || c == ',' || c == ':';
 }
 
+// Requires: `at` is the opening quote.
+const char* skip_string(const char* at, const char* end) {
+  for (;;) {
+    at = static_cast<const char*>(std::memchr(at + 1, '"', static_cast<size_t>(end - at - 1)));
+    const char* escapes = at;
+    while (escapes[-1] == '\\')
+      --escapes;
+    if ((at - escapes) % 2 == 0) return at + 1;
+  }
+}
+
 // Removes the next name or value from the front of `rest`, with the separators before it. Empty at a closing bracket.
 std::string_view take_json_value(std::string_view& rest) {
-  while (!rest.empty() && is_json_separator(rest.front()))
-    rest.remove_prefix(1);
-  size_t end = 0;
-  for (size_t depth = 0; end < rest.size(); ++end) {
-    char c = rest[end];
-    bool closes = c == '}' || c == ']';
-    if (depth == 0 && (closes || is_json_separator(c))) break;
-    if (c == '{' || c == '[') ++depth;
-    if (closes) --depth;
-    if (c != '"') continue;
-    for (++end; rest[end] != '"'; ++end)
-      if (rest[end] == '\\') ++end;
+  const char* const end = rest.end();
+  const char* const start = std::find_if_not(rest.begin(), end, is_json_separator);
+  const auto opens = [](char c) { return c == '{' || c == '['; };
+  const auto closes = [](char c) { return c == '}' || c == ']'; };
+  const char* at = start;
+  if (at != end && (*at == '"' || opens(*at))) {
+    int depth = 0;
+    do {
+      while (*at != '"' && !opens(*at) && !closes(*at))
+        ++at;
+      depth += static_cast<int>(opens(*at)) - static_cast<int>(closes(*at));
+      at = *at == '"' ? skip_string(at, end) : at + 1;
+    } while (depth > 0);
+  } else {
+    at = std::find_if(at, end, [&](char c) { return closes(c) || is_json_separator(c); });
   }
-  auto value = rest.substr(0, end);
-  rest.remove_prefix(end);
-  return value;
+  rest = {at, end};
+  return {start, at};
 }
 
 // simdjson declines long integers, and its buffers never shrink.

@@ -233,6 +233,19 @@ class OnPostgres(SinkWorld):
             self.assertEqual(log.read_text().count("pessoa_given") > before, table == "staged")
         self.assertEqual(*(self.sql(f"SELECT md5(t::text) FROM {table} t ORDER BY id") for table in ("staged", "plain")))
 
+    def test_a_large_batch_of_a_table_stores_its_last_versions_and_a_trigger_sees_all(self):
+        self.ok("topic", "create", "shop.t", "-p", "1", "-c", "cleanup.policy=compact", "-c", "min.compaction.lag.ms=1d")
+        self.sql("""CREATE TABLE t (id int PRIMARY KEY, v int); CREATE TABLE watched (LIKE t INCLUDING ALL); CREATE TABLE seen (v int);
+                    CREATE FUNCTION see() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO seen VALUES (NEW.v); RETURN NULL; END';
+                    CREATE TRIGGER seeing AFTER INSERT OR UPDATE ON watched FOR EACH ROW EXECUTE FUNCTION see()""")
+        changes = [({"id": n % 307}, {"id": n % 307, "v": n} if n % 10 else None) for n in range(1500)]
+        self.put_keyed(*changes)
+        latest = {key["id"]: row for key, row in changes}
+        for table in "t", "watched":
+            self.catch_up({f"sink.{table}": self.sink(table=table)["sink.copy"]})
+            self.assertEqual(self.sql(f"TABLE {table} ORDER BY id"), [f"{key}|{row['v']}" for key, row in latest.items() if row])
+        self.assertEqual(self.sql("SELECT count(*) FROM seen"), ["1350"])
+
     def test_a_bad_record_among_copied_ones_is_found(self):
         self.sql("CREATE TABLE t (id int CHECK (id <> 70), v int)")
         self.put(*({"id": n, "v": "many" if n == 40 else n} for n in range(100)))

@@ -1,4 +1,4 @@
-// What a sink's task holds from its opening to its next failure. Only the files of sink_runner include this.
+// The state of a sink's task from its opening to its next failure. Only the files of sink_runner include this.
 #pragma once
 
 #include "schema/row_headers.hpp"
