@@ -165,7 +165,7 @@ TEST_CASE("csv: rows after the sample are streamed, and an error there names its
 }
 
 TEST_CASE("csv: a pipe that pauses gives its first record without waiting for more", "[cli][csv]") {
-  pausing_source source{{"Orders\n", "id;name\n", "1;a", "na\n", "2;bo\n"}};
+  pausing_source source{{"\n", "id;name\n", "1;a", "na\n", "2;bo\n"}};
   record_input input{input_format::parse("csv").value(), source};
   CHECK(as_text(*input.next().value()->record.value) == ana_and_bo[0]);
   CHECK(source.reads == 4);

@@ -72,11 +72,14 @@ class Files(World):
         }
         for name, content in saved.items():
             with self.subTest(name):
-                ended = self.ok("produce", "t", "-f", "csv", "--key-field", "customer", self.save(content))
+                load = ["produce", "t", "-f", "csv", "--key-field", "customer", self.save(content)]
+                if name.startswith("title"):
+                    load += re.findall(r"give (--header-line) (\d)", self.fails(1, "looks like a title", *load).err.decode())[0]
+                ended = self.ok(*load)
                 self.assertEqual([(r["key"], list(json.loads(r["value"]).items())) for r in self.new_records()],
                                  [(row[1], list(zip(HEADER, row))) for row in ROWS])
                 of_layout = [line for line in ended.err.splitlines() if b"warning" in line and not re.search(b"'(note|amount)'", line)]
-                self.assertEqual(bool(of_layout), name.startswith("title"), ended)
+                self.assertFalse(of_layout, ended)
 
     def test_a_table_that_cannot_be_read_names_the_cause_and_writes_nothing(self):
         saved = {
