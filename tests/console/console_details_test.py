@@ -84,7 +84,9 @@ class Details(ConsoleWorld):
         self.browser.find("[name=numbers]").click()
         self.browser.see("-f csv --key-field id --numbers --atomic table.csv", "dialog")
         self.browser.click("Import")
-        self.browser.see("'Orders of May') is skipped; the header line chooses", "dialog .notice.warn")
+        self.browser.see("give headerLine=3 to skip it", "dialog .notice.bad")
+        self.browser.fill(headerLine="3\n")
+        self.browser.dialog_closes()
         self.assertEqual([(each["key"], each["value"]) for each in self.api.get("topics/orders/records")["records"]],
                          [("7", '{"id":7,"shop":"a"}'), ("8", '{"id":8,"amount":1.50}'), ("9", '{"id":9,"amount":2}')])
         for query, body in (("format=csv", b"a,b\n1,2\n2,3,4\n"), ("format=csv", b'{"a":1}\n'), ("format=csv&keyField=c", b"a,b\n1,2\n"),
