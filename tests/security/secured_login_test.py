@@ -112,6 +112,7 @@ class SecuredLogin(SecuredWorld):
             finally:
                 process.terminate()
         self.save("app.log", "a line\n")
+        self.ok("acl", "add", "worker", "read", "--topic", "totals")
         connector = self.save("lines.toml", '[source.lines]\ntype = "file"\npaths = ["app.log"]\ntopic = "totals"\n')
         self.ok("connect", "run", connector, "-e", "--client-settings", worker)
         self.assertRegex(self.ok("consume", "totals", "-e").out, b'"n":2}\na line\n$')

@@ -79,6 +79,8 @@ result<void> check_lost_input(const std::string& connector, const client::positi
                                       "--partition", at.partition, "--to", verdict.from)));
   if (verdict.is != deletions_missed || destination == nullptr) return {};
   PESSOA_TRY(const auto rows, find_rows_of_topic(*destination, partition, partition.topic.id));
+  PESSOA_TRY(const auto emptying, destination->how_to_empty(partition));
+  if (rows.emptying_all.empty() && !emptying.empty()) return {}; // it has keys, and has been emptied
   return lacks_deletions(connector, {at, verdict.from, verdict.to, true}, rows.emptying_all);
 }
 
