@@ -18,6 +18,7 @@ pessoa_library(pessoa_formats
     json_frames.cpp
     json_input.cpp
     json_members.cpp
+    kept_input.cpp
     offset_expression.cpp
     record_format.cpp
     record_input.cpp

@@ -11,12 +11,19 @@ namespace {
 
 bool is_control_or_space(char c) { return static_cast<unsigned char>(c) <= ' '; }
 
+// Semicolons, tabs and bars separate the cells of other tables.
+constexpr auto needs_quotes = [](char c) {
+  return c == ',' || c == ';' || c == '\t' || c == '|' || c == '"' || c == '\r' || c == '\n';
+};
+
 // Spreadsheets skip white space before a formula, and those of East Asia also take full-width signs.
 bool begins_with_sign(std::string_view text) {
   while (!text.empty() && is_control_or_space(text.front()))
     text.remove_prefix(1);
-  return std::ranges::any_of(std::array{"=", "+", "-", "@", "\uff1d", "\uff0b", "\uff0d", "\uff20"},
-                             [&](const char* sign) { return text.starts_with(sign); });
+  return text.starts_with('=') || text.starts_with('+') || text.starts_with('-') || text.starts_with('@')
+         || (text.starts_with('\xef')
+             && std::ranges::any_of(std::array{"\uff1d", "\uff0b", "\uff0d", "\uff20"},
+                                    [&](const char* sign) { return text.starts_with(sign); }));
 }
 
 // Text that only has apostrophes before a formula gets one more, so that a load can tell which is ours.
@@ -33,7 +40,7 @@ bool could_be_formula(std::string_view text) {
 // A spreadsheet that expects another delimiter ignores our quotes, and begins a cell or a row after this character.
 // That cell goes on into our next ones, so it is no number.
 bool could_begin_formula(std::string_view text, size_t index) {
-  if (std::string_view{";\t\r\n"}.find(text[index]) == std::string_view::npos) return false;
+  if (const char c = text[index]; c != ';' && c != '\t' && c != '\r' && c != '\n') return false;
   auto rest = after_apostrophes(text.substr(index + 1));
   rest.remove_prefix(std::min(rest.find_first_not_of("\" "), rest.size()));
   return !rest.empty() && !is_control_or_space(rest.front()) && begins_with_sign(rest);
@@ -43,15 +50,19 @@ bool could_begin_formula(std::string_view text, size_t index) {
 
 void append_csv_cell(std::string& out, std::string_view text, csv_cells style) {
   const bool is_guarded = style == csv_cells::guarded;
-  // Semicolons, tabs and bars separate the cells of other tables.
-  const bool is_quoted = text.empty() || text.find_first_of(",;\t|\"\r\n") != std::string_view::npos
-                         || text.front() == ' ' || text.back() == ' ';
+  const auto* special = std::ranges::find_if(text, needs_quotes);
+  const bool is_quoted = text.empty() || special != text.end() || text.front() == ' ' || text.back() == ' ';
   if (is_quoted) out += '"';
   if (is_guarded && could_be_formula(text)) out += '\'';
-  for (size_t i = 0; i < text.size(); ++i) {
-    out.append(text[i] == '"' ? 2 : 1, text[i]);
-    if (is_guarded && could_begin_formula(text, i)) out += '\'';
+  const auto* written = text.begin();
+  for (; special != text.end(); special = std::find_if(special + 1, text.end(), needs_quotes)) {
+    const bool is_quote = *special == '"';
+    if (!is_quote && !(is_guarded && could_begin_formula(text, static_cast<size_t>(special - text.begin()))))
+      continue;
+    out.append(std::string_view{written, special + 1}) += is_quote ? '"' : '\'';
+    written = special + 1;
   }
+  out.append(std::string_view{written, text.end()});
   if (is_quoted) out += '"';
 }
 

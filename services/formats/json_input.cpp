@@ -36,10 +36,10 @@ std::vector<json_member> distinct_members(std::string_view object) {
 
 result<std::optional<std::string>> decode_bytes(std::string_view value, std::string_view field) {
   if (value == "null") return std::optional<std::string>{};
-  if (value.starts_with('{')) {
+  if (value.starts_with('{') && types::json_first_name(value) == "base64") {
     auto members = json_members(value);
     bool is_binary =
-        !members.empty() && members.back().text.starts_with('"')
+        members.back().text.starts_with('"')
         && std::all_of(members.begin(), members.end(), [](auto& m) { return m.name == "base64"; });
     if (is_binary) {
       auto data = parse_base64(json_text(members.back().text));

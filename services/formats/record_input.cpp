@@ -41,6 +41,25 @@ std::string_view show(record_input::line_end end) {
   return end == line_end::windows ? "\\r\\n" : end == line_end::old_mac ? "\\r" : "\\n";
 }
 
+input_record view_of(const json_record& record) {
+  input_record out;
+  out.partition = record.partition;
+  out.exported_partitions = record.exported_partitions;
+  out.record.time = record.time;
+  out.has_string_key = record.has_string_key;
+  out.has_string_value = record.has_string_value;
+  if (record.key) out.record.key = as_bytes(*record.key);
+  if (record.value) out.record.value = as_bytes(*record.value);
+  for (const auto& header : record.headers)
+    out.record.headers.push_back({header.key, header.value ? std::optional<byte_view>{as_bytes(*header.value)}
+                                                           : std::optional<byte_view>{}});
+  return out;
+}
+
+std::string describe_position(uint64_t line, uint64_t number) {
+  return line > 0 ? "line " + std::to_string(line) : "record " + std::to_string(number);
+}
+
 record_input::record_input(input_format format, byte_source& source, input_options options)
     : format_(std::move(format)),
       utf8_(format_.is(syntax::text) && options.encoding.empty()
@@ -50,10 +69,6 @@ record_input::record_input(input_format format, byte_source& source, input_optio
       record_bytes_max_(format_.is(syntax::json) ? json_text_bytes_max : input_record_bytes_max),
       buffer_(new char[read_bytes]), capacity_(read_bytes) {
   if (format_.is(syntax::csv)) csv_.emplace(source_, options_);
-}
-
-std::string record_input::position() const {
-  return csv_ ? "line " + std::to_string(csv_->line()) : "record " + std::to_string(count_);
 }
 
 error record_input::too_large() const {
@@ -328,18 +343,7 @@ result<std::optional<input_record>> record_input::next_owned() {
   PESSOA_TRY(auto record, csv_ ? csv_->next() : next_json());
   if (!record) return std::optional<input_record>{};
   json_ = std::move(*record);
-  input_record out;
-  out.partition = json_.partition;
-  out.exported_partitions = json_.exported_partitions;
-  out.record.time = json_.time;
-  out.has_string_key = json_.has_string_key;
-  out.has_string_value = json_.has_string_value;
-  if (json_.key) out.record.key = as_bytes(*json_.key);
-  if (json_.value) out.record.value = as_bytes(*json_.value);
-  for (auto& header : json_.headers)
-    out.record.headers.push_back({header.key, header.value ? std::optional<byte_view>{as_bytes(*header.value)}
-                                                           : std::optional<byte_view>{}});
-  return std::optional{std::move(out)};
+  return std::optional{view_of(json_)};
 }
 
 result<std::optional<input_record>> record_input::next() {

@@ -27,6 +27,11 @@ struct input_record {
   std::optional<int32_t> exported_partitions = {};       // likewise
 };
 
+input_record view_of(const json_record& record);
+
+// For messages about a record: "line 9" of a table, or "record 7" if `line` is 0.
+std::string describe_position(uint64_t line, uint64_t number);
+
 class record_input {
 public:
   // Requires: `source` outlives this.
@@ -37,8 +42,12 @@ public:
   result<std::optional<input_record>> next();
   // Records returned so far.
   [[nodiscard]] uint64_t count() const { return count_; }
-  // For messages about the last record: "record 7", or "line 9" of a table. Requires: count() > 0.
-  [[nodiscard]] std::string position() const;
+  // The line on which the last record of a table begins; 0 in other formats, and before the first record.
+  [[nodiscard]] uint64_t line() const { return csv_ && count_ > 0 ? csv_->line() : 0; }
+  // Of the last record. Requires: count() > 0.
+  [[nodiscard]] std::string position() const { return describe_position(line(), count_); }
+  // The bytes of the last record. Requires: JSON or CSV.
+  json_record take_record() { return std::move(json_); }
   // The names of a table's columns. Requires: the format is csv, and count() > 0.
   [[nodiscard]] const std::vector<std::string>& column_names() const { return csv_->names(); }
   // Warnings about a table's layout, since the last call.

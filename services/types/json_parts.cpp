@@ -73,6 +73,11 @@ std::vector<json_member> json_members(std::string_view object) {
   return members;
 }
 
+std::string json_first_name(std::string_view object) {
+  object.remove_prefix(1);
+  return json_text(take_json_value(object));
+}
+
 std::vector<std::string_view> json_elements(std::string_view array) {
   std::vector<std::string_view> elements;
   array.remove_prefix(1);

@@ -18,6 +18,8 @@ struct json_member {
 };
 // In the order of the text, duplicates included.
 std::vector<json_member> json_members(std::string_view object);
+// Empty for an empty object.
+std::string json_first_name(std::string_view object);
 std::vector<std::string_view> json_elements(std::string_view array);
 // The content of a string; any other value as it is written.
 std::string json_text(std::string_view value);

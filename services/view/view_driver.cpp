@@ -43,7 +43,14 @@ bool view_driver::work_until(const std::function<bool()>& is_done) {
   }
 }
 
+// The reason is said here, since a task that has lost its place in the group reports nothing more.
 result<bool> view_driver::advance() {
+  auto stepped = step_or_drop_cache();
+  if (!stepped && is_outdated(stepped.error())) setup_.say(stepped.error().message);
+  return stepped;
+}
+
+result<bool> view_driver::step_or_drop_cache() {
   try {
     auto stepped = work_on_step();
     // An outage says nothing about the saved state.

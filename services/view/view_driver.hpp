@@ -53,6 +53,7 @@ public:
   [[nodiscard]] const view_setup& setup() const { return setup_; }
 
 private:
+  result<bool> step_or_drop_cache();
   result<bool> work_on_step();
   bool work_until(const std::function<bool()>& is_done);
   void explain_wait();

@@ -38,7 +38,6 @@ client::error follow_view(view_driver& driver, const sql::view::publisher& publi
     if (const auto checked = check(); !checked) return checked.error();
     const auto stepped = driver.advance();
     if (!stepped && !is_outdated(stepped.error())) return stepped.error();
-    if (!stepped) driver.setup().say(stepped.error().message);
     is_new_cache = is_new_cache || !stepped;
     if (!stepped || !*stepped) continue;
     auto& cache = *driver.cache();

@@ -237,7 +237,6 @@ connect::definition define_view(const stored_view& view, const std::shared_ptr<v
     if (auto* cache = driver->cache()) cache->drop_changes();
     const auto stepped = driver->advance();
     if (!stepped && !is_outdated(stepped.error())) return as_task_error(stepped.error());
-    if (!stepped) driver->setup().say(stepped.error().message);
     if (!stepped) return false;
     if (*stepped && driver->cache()->is_held()) return describe_hold(*driver->cache());
     return *stepped;

@@ -113,6 +113,7 @@ const named_list& checkers() {
         {table_application::keep_running, table_application::keep_running_about},
         {state_check, state_check_about},
         {output_check, output_check_about},
+        {proof_check, proof_check_about},
         {memory_systems::exact, memory_systems::exact_about},
         {connect_application::complete, connect_application::complete_about},
         {view_application::exact, view_application::exact_about},

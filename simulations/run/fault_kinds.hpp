@@ -29,13 +29,14 @@ enum class loss_kind : uint8_t {
   unsynced_writes,
   all_disks,
   changelog,
-  source_output
+  source_output,
+  changelog_election,
+  source_positions
 };
-inline constexpr std::string_view loss_kinds[] = {"older_disks", "unclean_election", "unsynced_writes",
-                                                  "all_disks",   "changelog",        "source_output"};
-constexpr bool strikes_workers(loss_kind kind) {
-  return kind == loss_kind::changelog || kind == loss_kind::source_output;
-}
+inline constexpr std::string_view loss_kinds[] = {"older_disks",        "unclean_election", "unsynced_writes",
+                                                  "all_disks",          "changelog",        "source_output",
+                                                  "changelog_election", "source_positions"};
+constexpr bool strikes_workers(loss_kind kind) { return kind >= loss_kind::changelog; }
 
 // The events that a fault may wait for. It then strikes the node that had the event.
 enum class moment : uint8_t {

@@ -1,4 +1,4 @@
-// A cluster loses committed records that a real worker has written: of a changelog, or of a source's output.
+// A cluster loses committed records that a real worker has written: of a changelog, or a source's output or positions.
 //
 // The checkers of the other runs rely on a cluster that loses nothing, so only those of the workers run here.
 #pragma once
@@ -15,8 +15,11 @@ inline constexpr const char* state_check_about =
 inline constexpr const char* output_check = "sources_notice_losses";
 inline constexpr const char* output_check_about =
     "a source blocks if, and only if, its output has lost records";
+inline constexpr const char* proof_check = "lost_state_stops_workers";
+inline constexpr const char* proof_check_about =
+    "a worker whose changelog or positions have lost records stops before a wrong total or a repeated record";
 
-// Requires: `what` is concrete, and has the loss `changelog` or `source_output`.
+// Requires: `what` is concrete, and its loss strikes_workers().
 outcome run_worker_loss(const scenario& what, uint64_t seed);
 
 } // namespace pessoa::sim

@@ -5,13 +5,29 @@
 #include "schema/wire/convert.hpp"
 
 #include <capnp/rpc-twoparty.h>
+#include <kj/debug.h>
 
 #include <iostream>
+#include <netinet/in.h>
 #include <stdexcept>
 
 namespace pessoa::client::test {
 
 namespace {
+
+// Binds a socket that never listens. A node may listen on its port, but nobody else gets it, also while the node is down.
+uint16_t reserve_port(kj::AutoCloseFd& holder) {
+  holder = kj::AutoCloseFd{::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)};
+  const int on = 1;
+  KJ_SYSCALL(::setsockopt(holder, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on));
+  sockaddr_in address{};
+  address.sin_family = AF_INET;
+  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+  socklen_t length = sizeof address;
+  KJ_SYSCALL(::bind(holder, reinterpret_cast<const sockaddr*>(&address), length));
+  KJ_SYSCALL(::getsockname(holder, reinterpret_cast<sockaddr*>(&address), &length));
+  return ntohs(address.sin_port);
+}
 
 pessoa::error no_topic(const std::string& name) {
   return {ec::unknown_topic, "there is no topic '" + name + "'"};
@@ -580,7 +596,7 @@ fake_cluster::fake_cluster(int count) : net_(make_system_network()), loop_(net_-
   world_.cluster_id = {0x42, 1, 2,  3,  4,  5,  0x46, 7,
                        0x88, 9, 10, 11, 12, 13, 14,   static_cast<uint8_t>(count)};
   for (int32_t id = 1; id <= count; ++id) {
-    ports_[id] = 0;
+    ports_[id] = reserve_port(reservations_.emplace_back());
     start(id);
   }
 }
@@ -605,7 +621,6 @@ std::string fake_cluster::bootstrap() const {
 void fake_cluster::start(int32_t id) {
   auto socket = net_->listen("127.0.0.1", ports_.at(id));
   if (!socket.ok()) throw std::runtime_error(to_string(socket.error()));
-  ports_[id] = (*socket)->port();
   run_on(*loop_, [&] {
     nodes_.insert_or_assign(id, kj::heap<node>(world_, id, *socket));
     world_.addresses[id] = address(id);

@@ -9,6 +9,8 @@
 #include "schema/seams/io_loop.hpp"
 #include "schema/wire/client.capnp.h"
 
+#include <kj/io.h>
+
 #include <deque>
 #include <functional>
 #include <map>
@@ -104,7 +106,8 @@ private:
   std::shared_ptr<io_loop> loop_;
   fake_world world_;
   std::map<int32_t, uint16_t> ports_;
-  std::map<int32_t, kj::Own<node>> nodes_; // of the loop
+  std::vector<kj::AutoCloseFd> reservations_; // of those ports
+  std::map<int32_t, kj::Own<node>> nodes_;    // of the loop
 };
 
 } // namespace pessoa::client::test

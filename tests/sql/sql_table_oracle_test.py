@@ -16,6 +16,7 @@ from table_history import TableHistory
 from table_statements import draw_queries
 from table_world import COMPACTED_SOON, Outputs, TableWorld
 from tier import long_test
+from world import suspend
 
 SEED = int(os.environ.get("PESSOA_SEED", "1"))
 AT_ONCE = int(os.environ.get("PESSOA_AT_ONCE", "12"))  # twelve queries need about half a core
@@ -54,10 +55,8 @@ class Batch:
     def _end(self, how, keep=0):
         self.world.end([workers.pop(0) for workers in self.workers.values() for _ in range(len(workers) - keep)], how)
 
-    def _signal(self, number):
-        for workers in self.workers.values():
-            for worker in workers:
-                worker.process.send_signal(number)
+    def _processes(self):
+        return [worker.process for workers in self.workers.values() for worker in workers]
 
     def _write(self):
         for table in self.rng.sample(list(PARTITIONS), len(PARTITIONS)):
@@ -117,13 +116,15 @@ class Batch:
             return next((f"seed {self.seed}: no table is read again: {worker.process.args}\n{worker.log()[-1500:]}"
                          for worker, count in self._rereads(tables).items() if count == before[worker]), "")
 
-        self._signal(signal.SIGSTOP)
+        for process in self._processes():
+            suspend(process)
         self._write()
         self._write()
         tables = ["customers", *self.rng.sample(["orders", "payments"], self.rng.randrange(2))]
         self._forget(*tables)
         before = self._rereads(tables)
-        self._signal(signal.SIGCONT)
+        for process in self._processes():
+            process.send_signal(signal.SIGCONT)
         self.world.wait(missing_reread)
 
     def _expected(self):

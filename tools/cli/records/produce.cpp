@@ -4,6 +4,7 @@
 #include "schema/topic_config.hpp"
 #include "services/formats/input_option_table.hpp"
 #include "services/formats/input_source.hpp"
+#include "services/formats/kept_input.hpp"
 #include "services/load/record_loader.hpp"
 #include "services/program/interrupt.hpp"
 #include "services/program/json.hpp"
@@ -30,6 +31,9 @@ namespace pessoa::cli {
 namespace {
 
 using steady = std::chrono::steady_clock;
+
+// The checked records of files wait in memory, up to so much. A file that does not fit is read again.
+constexpr size_t kept_bytes_max = 128 << 20;
 
 struct produce_options {
   program::connection_options connection;
@@ -60,6 +64,8 @@ struct produce_options {
 std::filesystem::path path_of_input(const program::console& term, const std::string& file) {
   return file == "-" ? "/proc/self/fd/" + std::to_string(term.input()) : file;
 }
+
+std::string name_of_input(const std::string& file) { return file == "-" ? "standard input" : file; }
 
 // None for a pipe or a terminal, which can be read only once.
 std::optional<uintmax_t> size_of_file(const program::console& term, const std::string& file) {
@@ -93,10 +99,16 @@ public:
 
   // Checks all files, and then sends everything. The error: of the input; failures of records are in log().
   result<void> send_all(const program::interrupts& signals) {
+    std::vector<std::optional<formats::kept_input>> kept(o_.files.size());
     for (const auto current : {pass::check, pass::send})
-      for (const auto& file : o_.files) {
+      for (size_t i = 0; i < kept.size(); ++i) {
         if (signals.raised() || log_.stopped()) return {};
-        PESSOA_CHECK(read_file(file, current, signals));
+        if (kept[i])
+          send_kept(name_of_input(o_.files[i]), *kept[i], signals);
+        else
+          PESSOA_CHECK(read_file(o_.files[i], current, signals));
+        kept[i] = std::exchange(keeping_, std::nullopt);
+        kept_bytes_ += kept[i] ? kept[i]->bytes() : 0;
       }
     read_to_the_end_ = !signals.raised() && !log_.stopped();
     return {};
@@ -117,14 +129,18 @@ private:
   enum class pass : uint8_t { check, send };
 
   result<void> read_file(const std::string& file, pass current, const program::interrupts& signals) {
-    const bool is_file = size_of_file(term_, file).has_value();
+    const auto size = size_of_file(term_, file);
+    const bool is_file = size.has_value();
     std::error_code unknown;
     if (current == pass::check && !is_file && (file == "-" || std::filesystem::is_other(file, unknown)))
       return {};
+    if (current == pass::check && !o_.format->is(formats::input_format::syntax::text)
+        && kept_bytes_ + size.value_or(0) <= kept_bytes_max)
+      keeping_.emplace();
     if (file == "-") {
       const auto start = ::lseek(term_.input(), 0, SEEK_CUR);
       auto read = read_input(term_.input(), file, is_file, current, signals);
-      if (current == pass::check) ::lseek(term_.input(), start, SEEK_SET);
+      if (current == pass::check && !keeping_) ::lseek(term_.input(), start, SEEK_SET);
       return read;
     }
     const auto opened = formats::open_file::open(file);
@@ -137,7 +153,7 @@ private:
 
   result<void> read_input(int descriptor, const std::string& file, bool is_file, pass current,
                           const program::interrupts& signals) {
-    const std::string name = file == "-" ? "standard input" : file;
+    const auto name = name_of_input(file);
     const auto named = [&name](const error& why) {
       return error{why.code, name + ": " + why.message, why.reason};
     };
@@ -152,13 +168,27 @@ private:
       if (current == pass::send || !next) show_warnings(name, input);
       if (!next && next.error().code == ec::timed_out) return {};
       if (!next) return named(next.error());
+      if (!*next && keeping_) keeping_->finish(input);
       if (!*next) return {};
       if (current == pass::send)
         send(name, input, **next, signals);
-      else if (const auto admitted = checker_.admit(**next); !admitted)
-        refuse(name, input, admitted.error());
+      else
+        check(name, input, **next);
     }
     return {};
+  }
+
+  void check(const std::string& name, formats::record_input& input, const formats::input_record& record) {
+    if (const auto admitted = checker_.admit(record); !admitted) refuse(name, input, admitted.error());
+    if (keeping_) keeping_->add(input);
+    if (keeping_ && kept_bytes_ + keeping_->bytes() > kept_bytes_max) keeping_.reset();
+  }
+
+  void send_kept(const std::string& name, formats::kept_input& input, const program::interrupts& signals) {
+    for (const auto& warning : input.warnings())
+      term_.warn(name + ": " + warning);
+    for (auto next = input.next(); next && !signals.raised() && !log_.stopped(); next = input.next())
+      send(name, input, *next, signals);
   }
 
   [[nodiscard]] result<void> check_lines(const std::string& file, const formats::record_input& input,
@@ -177,12 +207,12 @@ private:
       term_.warn(name + ": " + warning);
   }
 
-  void refuse(const std::string& name, const formats::record_input& input, client::error why) {
+  void refuse(const std::string& name, const auto& input, client::error why) {
     why.message = fmt::format("{}: {}: {}", name, input.position(), why.message);
     log_.refused(why);
   }
 
-  void begin_table(const std::string& name, const formats::record_input& input) {
+  void begin_table(const std::string& name, const auto& input) {
     if (term_.error_is_terminal())
       term_.say(fmt::format("{} has the columns {}", name,
                             pessoa::quoted(program::join(input.column_names(), ", "), 400)));
@@ -198,7 +228,7 @@ private:
     return signals.wait_for(due - steady::now());
   }
 
-  void send(const std::string& name, const formats::record_input& input, const formats::input_record& from,
+  void send(const std::string& name, const auto& input, const formats::input_record& from,
             const program::interrupts& signals) {
     if (input.count() == 1 && o_.format->is(formats::input_format::syntax::csv)) begin_table(name, input);
     auto admitted = loader_.admit(from);
@@ -227,6 +257,8 @@ private:
   delivery_log log_;
   std::optional<conditional_write> conditional_;
   load_description description_;
+  std::optional<formats::kept_input> keeping_; // of the file that is being checked
+  size_t kept_bytes_ = 0;                      // of the files before it
   uint64_t records_ = 0;
   uint64_t bytes_ = 0;
   steady::time_point first_;
