@@ -51,4 +51,13 @@ routine<bool> lacks_noted_write(cluster_access& cluster, topic_partition at, std
   co_return is_lost;
 }
 
+routine<void> check_former_write(cluster_access& cluster, topic_partition at, write_receipt former,
+                                 write_receipt next) {
+  if (former.offset < 0 || (next.epoch == former.epoch && next.offset > former.offset))
+    co_return result<void>{};
+  PESSOA_AWAIT_TRY(const auto fate, check_write(cluster, at, former));
+  if (fate == write_fate::lost) co_return error{ec::disconnected, to_string(at) + " has lost records"};
+  co_return result<void>{};
+}
+
 } // namespace pessoa::client

@@ -24,4 +24,9 @@ void note_state_writes(std::string& metadata, const std::vector<state_write>& wr
 routine<bool> lacks_noted_write(cluster_access& cluster, topic_partition at, std::string topic_id,
                                 std::string metadata);
 
+// Before a receipt takes the place of the former one in a proof. Fails if the partition has lost the former write, so that
+// the task opens again and finds the loss. Asks only after a change of leader.
+routine<void> check_former_write(cluster_access& cluster, topic_partition at, write_receipt former,
+                                 write_receipt next);
+
 } // namespace pessoa::client

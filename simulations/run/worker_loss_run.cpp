@@ -148,6 +148,7 @@ struct number_log {
   int64_t end = 0, committed = 0;
 };
 
+// Each batch has a position of its own, as a file would, so a later commit does not make up for a lost one.
 class number_source final : public connect::source {
 public:
   explicit number_source(number_log& of) : of_(of) {}
@@ -155,21 +156,24 @@ public:
 
   connect::result<void> open(const connect::source_task& /*task*/,
                              const connect::positions& committed) override {
-    of_.committed = next_ = committed.contains("next") ? std::stol(committed.at("next")) : 0;
+    for (next_ = 0; committed.contains(std::to_string(next_));)
+      next_ = std::stol(committed.at(std::to_string(next_)));
+    of_.committed = next_;
     return {};
   }
 
   connect::result<connect::source_batch> read(size_t /*bytes*/, std::chrono::milliseconds /*wait*/) override {
     connect::source_batch batch;
     batch.caught_up = next_ >= of_.end;
+    if (!batch.caught_up) batch.positions[std::to_string(next_)] = std::to_string(of_.end);
     for (; next_ < of_.end; ++next_)
       batch.add({"numbers", {.key = "source", .value = std::to_string(next_)}});
-    if (!batch.caught_up) batch.positions["next"] = std::to_string(next_);
     return batch;
   }
 
   void committed(const connect::position_changes& stored) override {
-    of_.committed = std::stol(stored.at("next").value_or("0"));
+    for (const auto& [begin, end] : stored)
+      if (end && std::isdigit(begin.front()) != 0) of_.committed = std::max(of_.committed, std::stol(*end));
   }
 
 private:
@@ -242,6 +246,8 @@ private:
 
   void judge_positions(bool is_clean) {
     faults_["unclean_election"] += is_clean ? 0 : 1;
+    worker_.reset();
+    go_on();
     if (is_clean && is_blocked_) world_.fail(proof_check, "the source is blocked, although nothing is lost");
     std::set<std::string> present;
     for (const auto& record : read(output_))

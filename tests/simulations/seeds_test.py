@@ -60,7 +60,7 @@ CLUSTER_PLANTS = ["commits_during_cut", "pause_before_markers", "open_transactio
                   "offsets_saved_before_results", "inherited_objects_deleted",
                   "restore_ignores_length", "restore_checks_the_newest_alone", "believe_a_refuted_witness", "leaders_return_at_once",
                   "local_state_trusted", "last_writes_forgotten", "output_checked_once", "tombstones_not_counted", "mark_taken_anew",
-                  "positions_not_proven", "changelog_not_proven",
+                  "positions_not_proven", "changelog_not_proven", "proof_replaced_unchecked",
                   "retraction_left_out", "change_in_two_records", "bad_row_keeps_contribution", "reread_sends_old_versions",
                   "unchanged_rows_not_sent", "older_generations_stay", "opening_without_a_sweep", "changed_statement_not_reread",
                   "reread_ends_early", "missed_deletions_not_reread", "empty_group_keeps_result", "addition_before_retraction",

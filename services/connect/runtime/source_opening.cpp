@@ -54,6 +54,7 @@ routine<int64_t> source_runner::check_state(session& at) {
   PESSOA_AWAIT_TRY(const bool is_behind,
                    client::lacks_noted_write(context_.cluster, own, topic.id, at.state_proof));
   at.renews_proof = !context_.of().is_view();
+  at.proven_write = *at.state_write;
   if (!is_behind) co_return end;
   const auto why = blocked(joined("topic ", topic.name, ", partition ", number_,
                                   " has lost the newest positions, so the source would send records again"),

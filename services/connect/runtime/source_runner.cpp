@@ -530,6 +530,9 @@ routine<void> source_runner::commit(session& at) {
   }
   if (at.renews_proof && !records.empty()) {
     PESSOA_AWAIT_CHECK(at.writer.flush());
+    const client::topic_partition own{context_.state_topic.info.name, number_};
+    PESSOA_AWAIT_CHECK(client::check_former_write(context_.cluster, own, at.proven_write, *at.state_write));
+    at.proven_write = *at.state_write;
     at.state_proof.clear();
     client::note_state_writes(at.state_proof, {{context_.state_topic.info.id, *at.state_write}});
   }

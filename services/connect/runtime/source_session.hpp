@@ -50,6 +50,7 @@ struct source_runner::session {
   // For the metadata of the group's offset. Until the state topic is checked, it stays as it was found.
   std::string state_proof;
   bool renews_proof = false;
+  client::write_receipt proven_write; // the partition has had all positions up to this one
   // The client's loop sets it.
   std::shared_ptr<client::write_receipt> state_write = std::make_shared<client::write_receipt>();
   bool is_partial = true; // as the last batch has said

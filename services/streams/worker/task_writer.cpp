@@ -62,8 +62,14 @@ routine<std::vector<int64_t>> task_writer::commit(const commit_batch& batch,
   }
   if (!last_writes_.empty() && batch.changelog_begins.back() > batch.changelog_begins.front())
     PESSOA_AWAIT_CHECK(writer_.flush());
-  for (size_t store = 0; store < last_writes_.size(); ++store)
-    if (receipt(store).offset >= 0) last_writes_[store].receipt = receipt(store);
+  for (size_t store = 0; store < last_writes_.size(); ++store) {
+    if (receipt(store).offset < 0) continue;
+    const auto& to = batch.records.address_of(batch.changelog_begins[store]);
+    const client::topic_partition changelog{*to.topic, *to.partition};
+    auto& last = last_writes_[store].receipt;
+    PESSOA_AWAIT_CHECK(client::check_former_write(cluster_, changelog, last, receipt(store)));
+    last = receipt(store);
+  }
   for (auto& position : offsets.positions)
     if (notes_writes_) client::note_state_writes(position.metadata, last_writes_);
   PESSOA_AWAIT_CHECK(writer_.commit(offsets));
