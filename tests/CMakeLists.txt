@@ -88,7 +88,7 @@ function(pessoa_compile_alone)
   set_source_files_properties(${ARGN} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 endfunction()
 
-foreach(folder schema protocol persistence actors api kafka node client streams sql registry cli keys connect lake simulations testkit scripts tidy changed system security backup dev console python chaos interop released packages fuzz bench)
+foreach(folder schema protocol persistence actors api kafka node client streams sql registry cli keys connect lake run simulations testkit scripts tidy changed system security backup dev console python chaos interop released packages fuzz bench)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt)
     add_subdirectory(${folder})
   endif()

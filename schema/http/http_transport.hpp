@@ -24,6 +24,7 @@ struct http_request {
   std::string user = {}, password = {};
   std::optional<std::chrono::seconds> time_max = {}; // instead of that of the options
   bool avoids_proxy = false;
+  bool may_be_slow = false; // the server may be silent for all of the time, and not only for 30 s
 };
 
 struct http_response {
@@ -71,6 +72,8 @@ public:
   result<void> reach(const std::string& url);
   // For the last error of those two; empty if it may pass.
   [[nodiscard]] std::string remedy_for(const error& failure) const;
+  // Whether some of the last request has left, so that the server may have acted on it.
+  [[nodiscard]] bool has_sent() const { return has_sent_; }
 
 private:
   struct closer {
@@ -82,6 +85,7 @@ private:
   http_options options_;
   std::unique_ptr<void, closer> handle_;
   bool has_refused_proxy_ = false; // in the last call
+  bool has_sent_ = false;
 };
 
 } // namespace pessoa

@@ -250,6 +250,7 @@ result<void> http_transport::reach(const std::string& url) {
 }
 
 result<http_response> http_transport::send(const http_request& request) {
+  has_sent_ = false;
   PESSOA_CHECK(prepare(request.url, request.avoids_proxy));
   const auto& curl = libcurl();
   auto* handle = handle_.get();
@@ -271,13 +272,18 @@ result<http_response> http_transport::send(const http_request& request) {
   }
   if (request.time_max)
     curl.easy_setopt(handle, CURLOPT_TIMEOUT, static_cast<long>(request.time_max->count()));
+  if (request.may_be_slow) curl.easy_setopt(handle, CURLOPT_LOW_SPEED_TIME, 0L);
   http_response answer;
   bounded_body body{&answer, options_.response_bytes_max};
   curl.easy_setopt(handle, CURLOPT_WRITEFUNCTION, take_body);
   curl.easy_setopt(handle, CURLOPT_WRITEDATA, &body);
   curl.easy_setopt(handle, CURLOPT_HEADERFUNCTION, take_header);
   curl.easy_setopt(handle, CURLOPT_HEADERDATA, &answer);
-  PESSOA_CHECK(perform(request.url));
+  const auto performed = perform(request.url);
+  long sent_bytes = 0;
+  curl.easy_getinfo(handle, CURLINFO_REQUEST_SIZE, &sent_bytes);
+  has_sent_ = sent_bytes > 0;
+  PESSOA_CHECK(performed);
   curl.easy_getinfo(handle, CURLINFO_RESPONSE_CODE, &answer.status);
   return answer;
 }

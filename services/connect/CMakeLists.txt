@@ -61,6 +61,7 @@ pessoa_library(pessoa_connect_command PRECOMPILED pessoa_cli_headers
     command/rights.cpp
     command/run.cpp
     command/settings.cpp
+    command/sink_pages.cpp
     command/snapshot.cpp
     command/acknowledge.cpp
   LINK pessoa_connect_runtime pessoa_connect_status pessoa_expressions pessoa_program_metrics
@@ -143,8 +144,9 @@ pessoa_library(pessoa_connectors PRECOMPILED pessoa_cli_headers
     connectors/s3/s3_bucket.cpp
     connectors/s3/s3_sink.cpp
     connectors/s3/s3_source.cpp
+    connectors/schedule_source.cpp
     connectors/schema_conversion.cpp
   LINK pessoa_connect_command pessoa_connect_select pessoa_s3 pessoa_pgoutput pessoa_schemas pessoa_types_columns
-    pessoa_types_envelope
+    pessoa_types_envelope pessoa_cron
   PRIVATE_LINK ${CMAKE_DL_LIBS} PkgConfig::zlib PkgConfig::zstd)
 target_include_directories(pessoa_connectors SYSTEM PRIVATE ${libpq_INCLUDE_DIRS}) # it loads libpq when that is first needed

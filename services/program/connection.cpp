@@ -122,7 +122,7 @@ int fail(console& term, const client::error& e) {
 }
 
 void announce(console& term, const client::cluster& cluster) {
-  term.say("cluster " + cluster.id() + " (" + cluster.address() + ")");
+  if (!term.is_part()) term.say("cluster " + cluster.id() + " (" + cluster.address() + ")");
 }
 
 } // namespace pessoa::program

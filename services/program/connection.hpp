@@ -22,6 +22,12 @@ struct connection_options {
   std::optional<std::string> secret_file = {}, client_settings = {};
 };
 void add_connection(command app, connection_options& options);
+// Flags win over a file's `bootstrap`, and that over the environment.
+inline connection_options with_default_bootstrap(connection_options flags,
+                                                 const std::optional<std::string>& of_file) {
+  if (!flags.bootstrap && !flags.profile) flags.bootstrap = of_file;
+  return flags;
+}
 
 struct target {
   std::string bootstrap;  // HOST:PORT[,...]

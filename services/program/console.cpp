@@ -1,7 +1,9 @@
 #include "services/program/console.hpp"
 
 #include "schema/base/printable.hpp"
+#include "services/program/json.hpp"
 #include "services/program/status.hpp"
+#include "services/program/values.hpp"
 
 #include <cerrno>
 #include <cstring>
@@ -41,6 +43,13 @@ int write_all(int descriptor, std::string_view data) {
 console::console(int in, int out, int err, environment env)
     : in_(in), out_(out), err_(err), env_(std::move(env)), err_terminal_(::isatty(err) == 1),
       coloured_(err_terminal_ && variable("NO_COLOR").empty() && variable("TERM") != "dumb") {}
+
+console::console(const console& whole, std::string part, std::stop_token stop)
+    : console(whole.in_, whole.out_, whole.err_, whole.env_) {
+  log_format_ = whole.log_format_;
+  part_ = std::move(part);
+  stop_ = std::move(stop);
+}
 
 console::~console() {
   flush();
@@ -92,9 +101,9 @@ void console::say(std::string_view text) { log(printable(text)); }
 
 void console::log(std::string_view message) { print_message("", "", message); }
 
-void console::warn(std::string_view message) { print_message("warning:", "\x1b[33m", message); }
+void console::warn(std::string_view message) { print_message("warning", "\x1b[33m", message); }
 
-void console::report_error(std::string_view message) { print_message("error:", "\x1b[31m", message); }
+void console::report_error(std::string_view message) { print_message("error", "\x1b[31m", message); }
 
 void console::progress(std::string_view text) {
   if (!err_terminal_) return;
@@ -125,11 +134,25 @@ int console::refuse(int status, std::string_view what, std::string_view remedy) 
   return status;
 }
 
-void console::print_message(std::string label, const char* colour, std::string_view message) {
+void console::print_message(std::string_view level, const char* colour, std::string_view message) {
+  using namespace std::chrono;
   end_progress();
-  if (!label.empty()) label = (coloured_ ? colour + label + "\x1b[0m" : label) + ' ';
+  const timestamp now{duration_cast<milliseconds>(system_clock::now().time_since_epoch()).count()};
+  std::string line;
+  if (log_format_ == log_format::json) {
+    json entry{{"time", format_time(now)}, {"level", level.empty() ? "info" : level}};
+    if (is_part()) entry["part"] = part_;
+    entry["message"] = printable_message(message);
+    line = print(entry);
+  } else {
+    if (log_format_ == log_format::text) line = format_time(now) + ' ';
+    if (is_part()) line += part_ + ": ";
+    if (!level.empty())
+      line.append(coloured_ ? colour : "").append(level).append(coloured_ ? ":\x1b[0m " : ": ");
+    line += printable_message(message);
+  }
   // One write, so that lines of several processes on one terminal do not interleave.
-  (void)write_all(err_, label + printable_message(message) + '\n');
+  (void)write_all(err_, line + '\n');
 }
 
 } // namespace pessoa::program

@@ -8,6 +8,7 @@
 #include "schema/base/result.hpp"
 
 #include <map>
+#include <stop_token>
 #include <string>
 #include <string_view>
 
@@ -16,9 +17,15 @@ namespace pessoa::program {
 using environment = std::map<std::string, std::string>;
 environment process_environment();
 
+// Of messages: as they are, behind their time, or as JSON objects.
+enum class log_format : uint8_t { plain, text, json };
+
 class console {
 public:
   console(int in, int out, int err, environment env);
+  // For one of several parts of a process, on a thread of its own. Its messages have its name, and `stop` takes the place of
+  // signals.
+  console(const console& whole, std::string part, std::stop_token stop);
   console(const console&) = delete;
   console& operator=(const console&) = delete;
   ~console();
@@ -56,6 +63,10 @@ public:
   [[nodiscard]] bool error_is_terminal() const { return err_terminal_; }
   [[nodiscard]] bool input_is_terminal() const;
 
+  void set_log_format(log_format format) { log_format_ = format; }
+  [[nodiscard]] bool is_part() const { return !part_.empty(); }
+  [[nodiscard]] const std::stop_token& stop_token() const { return stop_; } // empty unless it is a part
+
   [[nodiscard]] int input() const { return in_; }
   [[nodiscard]] int output() const { return out_; }
   [[nodiscard]] const environment& env() const { return env_; }
@@ -65,7 +76,7 @@ public:
 private:
   static constexpr size_t buffer_bytes_max = 256 << 10;
 
-  void print_message(std::string label, const char* colour, std::string_view message);
+  void print_message(std::string_view level, const char* colour, std::string_view message);
 
   int in_;
   int out_;
@@ -78,6 +89,9 @@ private:
   bool progress_shown_ = false;
   std::string output_error_;
   std::string buffer_;
+  log_format log_format_ = log_format::plain;
+  std::string part_;
+  std::stop_token stop_;
 };
 
 // Writes all of it, also into pipes that take it in pieces. Returns 0 or errno.

@@ -29,9 +29,13 @@ void on_signal(int number) {
 
 } // namespace
 
-interrupts::interrupts() {
-  PESSOA_ASSERT(writing_end.load() == -1);
+interrupts::interrupts(std::stop_token of_part) : of_part_(std::move(of_part)) {
   PESSOA_ASSERT(::pipe2(pipe_, O_CLOEXEC | O_NONBLOCK) == 0, errno);
+  if (of_part_.stop_possible()) {
+    on_stop_.emplace(of_part_, [this] { (void)write_all(pipe_[1], "1"); });
+    return;
+  }
+  PESSOA_ASSERT(writing_end.load() == -1);
   caught = 0;
   writing_end = pipe_[1];
   struct sigaction action {};
@@ -41,14 +45,17 @@ interrupts::interrupts() {
 }
 
 interrupts::~interrupts() {
-  for (int number : {SIGINT, SIGTERM})
-    std::signal(number, SIG_DFL);
-  writing_end = -1;
+  if (!on_stop_) {
+    for (int number : {SIGINT, SIGTERM})
+      std::signal(number, SIG_DFL);
+    writing_end = -1;
+  }
+  on_stop_.reset();
   ::close(pipe_[0]);
   ::close(pipe_[1]);
 }
 
-int interrupts::signal() const { return caught.load(); }
+int interrupts::signal() const { return !on_stop_ ? caught.load() : of_part_.stop_requested() ? SIGTERM : 0; }
 
 bool interrupts::wait_for(std::chrono::nanoseconds time) const {
   if (raised()) return false;

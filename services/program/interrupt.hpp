@@ -15,7 +15,9 @@ namespace pessoa::program {
 // once, as people expect of a second Ctrl-C.
 class interrupts {
 public:
-  interrupts();
+  // With the token of a part (console::stop_token()), it catches nothing, and takes the request to stop for SIGTERM.
+  explicit interrupts(std::stop_token of_part);
+  interrupts() : interrupts(std::stop_token{}) {}
   interrupts(const interrupts&) = delete;
   interrupts& operator=(const interrupts&) = delete;
   ~interrupts();
@@ -29,6 +31,8 @@ public:
 
 private:
   int pipe_[2];
+  std::stop_token of_part_;
+  std::optional<std::stop_callback<std::function<void()>>> on_stop_;
 };
 
 // A thread that calls `ended` once, when a signal came or (if `output` is not -1) the reader of that pipe went away. It

@@ -233,6 +233,27 @@ class OnPostgres(SinkWorld):
             self.assertEqual(log.read_text().count("pessoa_given") > before, table == "staged")
         self.assertEqual(*(self.sql(f"SELECT md5(t::text) FROM {table} t ORDER BY id") for table in ("staged", "plain")))
 
+    def test_a_large_batch_gives_the_rows_of_small_ones(self):
+        one = {"id": 1}
+        cases = {  # the table, its records, and the rows that follow
+            "renewed": ("(id int PRIMARY KEY, v int, x text DEFAULT 'new'); INSERT INTO renewed VALUES (1, 1, 'old')",
+                        [(one, None), (one, {"id": 1, "v": 2})], ["1|2|new"]),
+            "emptied": ("(id int PRIMARY KEY, v int, x text); INSERT INTO emptied VALUES (1, 1, 'old')",
+                        [(one, {"id": 1, "v": 2, "x": "new"}), (one, {"id": 1, "v": 3})], ["1|3|"]),
+            "history": ("(id int, v int, PRIMARY KEY (id, v))", [(one, {"id": 1, "v": v}) for v in (1, 2)], ["1|1", "1|2"]),
+            "parted": ("""(id int PRIMARY KEY, v int) PARTITION BY RANGE (id); CREATE TABLE part PARTITION OF parted DEFAULT;
+                          CREATE FUNCTION add() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN NEW.v = NEW.v + OLD.v; RETURN NEW; END';
+                          CREATE TRIGGER adding BEFORE UPDATE ON part FOR EACH ROW EXECUTE FUNCTION add()""",
+                       [(one, {"id": 1, "v": v}) for v in (1, 2, 4)], ["1|7"])}
+        for name, (table, records, _) in cases.items():
+            self.ok("topic", "create", name, "-p", "1", "-c", "cleanup.policy=compact", "-c", "min.compaction.lag.ms=1d")
+            self.sql(f"CREATE TABLE {name} {table}")
+            others = [({"id": n}, {"id": n, "v": 0}) for n in range(2, 1200)]
+            self.put_records(name, *[(json.dumps(key), row and json.dumps(row)) for key, row in records + others])
+        self.catch_up(self.sink(topics=list(cases), table="{topic}"))
+        self.assertEqual({name: self.sql(f"SELECT * FROM {name} WHERE id = 1 ORDER BY v") for name in cases},
+                         {name: rows for name, (_, _, rows) in cases.items()})
+
     def test_a_large_batch_of_a_table_stores_its_last_versions_and_a_trigger_sees_all(self):
         self.ok("topic", "create", "shop.t", "-p", "1", "-c", "cleanup.policy=compact", "-c", "min.compaction.lag.ms=1d")
         self.sql("""CREATE TABLE t (id int PRIMARY KEY, v int); CREATE TABLE watched (LIKE t INCLUDING ALL); CREATE TABLE seen (v int);

@@ -176,6 +176,14 @@ class Select(CaptureWorld):
         for changed in both("id, rebate AS v"):
             self.is_blocked(changed, "select reads rebate")
 
+    def test_a_topic_that_is_created_again_must_show_its_fields_again(self):
+        sink = {"sink.out": {"type": "file", "directory": self.path("out"), "topics": ["prices"], "select": "id, price AS amount"}}
+        self.produce("prices", [{"id": 1, "price": 5}])
+        self.catch_up(sink)
+        self.ok("topic", "delete", "prices", "--yes")
+        self.produce("prices", [{"id": 2, "cost": 5}])
+        self.is_blocked(sink, "select reads price")
+
     def test_a_filtered_stream_must_say_whether_it_deletes_rows(self):
         self.put({"id": 1, "v": 1}, {"id": 1, "v": 0})
         said = self.check_finds(self.sink(select="* WHERE v > 0"), "would leave an earlier row").err.decode()

@@ -2,6 +2,7 @@
 import subprocess
 import unittest
 
+from local_server import LocalServer
 from secured_world import SecuredWorld
 from world import BINARY
 
@@ -80,6 +81,21 @@ class WorkerRights(SecuredWorld):
             self.fails(5, topic, "consume", topic, "-e", *logins["totals"])
         for name in "sql-totals.eu.view.changelog.0", "sql-totals.us.payments.0":
             self.fails(5, name, "produce", "totals", "--atomic", "--transactional-id", name, *logins["totals"], stdin=b"{}\n")
+
+    def test_the_parts_of_a_file_run_with_their_rights(self):
+        self.node()
+        server = LocalServer(self.addCleanup, lambda _: (422, "no"))
+        file = self.save("parts.toml", f"""
+            source.tick = {{ type = "schedule", cron = "* * * * * *", topic = "ticks" }}
+            query.jobs.sql = "INSERT INTO jobs SELECT time FROM ticks"
+            worker.mail = {{ topics = ["jobs"], url = "{server.url}" }}""")
+        login = self.user_with("parts", self.rights("run", "--rights", file))
+        with subprocess.Popen([BINARY, "run", file, *login], env=self.env) as process:
+            try:
+                self.await_everywhere(lambda _: b"time" in self.run_command("consume", "mail.dead", "-e").out)
+            finally:
+                process.terminate()
+        self.assertEqual(process.returncode, 0)
 
     def test_rights_need_neither_a_cluster_nor_the_other_system(self):
         file = self.save("connect.toml", """

@@ -2,6 +2,10 @@
 pessoa_library(pessoa_cli_values PRECOMPILED pessoa_cli_headers
   SOURCES access/access_values.cpp command/input_file.cpp schema/schema_file.cpp
   LINK pessoa_schemas)
+# `pessoa run` checks these tables of its file too.
+pessoa_library(pessoa_cli_apply_file PRECOMPILED pessoa_cli_headers
+  SOURCES apply/table_reader.cpp apply/wanted_file.cpp
+  LINK pessoa_cli_values pessoa_protocol pessoa_toml)
 pessoa_library(pessoa_cli_apply PRECOMPILED pessoa_cli_headers
   SOURCES
     apply/apply.cpp
@@ -9,6 +13,7 @@ pessoa_library(pessoa_cli_apply PRECOMPILED pessoa_cli_headers
     apply/execution.cpp
     apply/identities.cpp
     apply/ownership_log.cpp
+    apply/part_check.cpp
     apply/plan.cpp
     apply/plan_access.cpp
     apply/plan_letters.cpp
@@ -17,9 +22,7 @@ pessoa_library(pessoa_cli_apply PRECOMPILED pessoa_cli_headers
     apply/plan_revocations.cpp
     apply/plan_schemas.cpp
     apply/plan_topics.cpp
-    apply/table_reader.cpp
-    apply/wanted_file.cpp
-  LINK pessoa_cli_values pessoa_node pessoa_toml)
+  LINK pessoa_cli_apply_file pessoa_dev pessoa_node)
 pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
   SOURCES
     access/acl.cpp
@@ -124,7 +127,7 @@ pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
     status.cpp
     top.cpp
   LINK pessoa_cli_apply pessoa_backup pessoa_mirror pessoa_reports pessoa_load pessoa_schemas pessoa_dev pessoa_kubernetes
-    pessoa_types_envelope
+    pessoa_types_envelope pessoa_jobs
        pessoa_status pessoa_client_worker pessoa_connect_status pessoa_node)
 
 add_executable(pessoa main.cpp)

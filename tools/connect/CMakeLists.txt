@@ -1,5 +1,5 @@
 add_executable(pessoa-connect main.cpp)
-target_link_libraries(pessoa-connect PRIVATE -Wl,--as-needed pessoa_lake)
+target_link_libraries(pessoa-connect PRIVATE -Wl,--as-needed pessoa_run pessoa_lake)
 if(TARGET pessoa_parquet)
   add_dependencies(pessoa-connect pessoa_parquet)
 endif()

@@ -63,7 +63,9 @@ result<void> judge_result(client::received record, const client::topic_info& top
 class checker {
 public:
   // `cluster` is null if it cannot be reached.
-  checker(const config_file& config, const client::cluster* cluster) : config_(config), cluster_(cluster) {
+  checker(const config_file& config, const client::cluster* cluster,
+          const std::set<std::string>& created_topics)
+      : config_(config), cluster_(cluster), created_topics_(created_topics) {
     for (const auto& each : config.connectors)
       if (each->on_bad_record == bad_record_policy::dead_letter)
         writers_[each->dead_letter_topic()] = {each->name};
@@ -199,8 +201,9 @@ private:
       if (auto* to = dynamic_cast<sink*>(&instance); to != nullptr && report.problems.empty())
         if (const auto emptying = to->how_to_empty(partition))
           add_problem(report, selection->open_input(partition.topic, !emptying->empty()));
-      add_problem(report, selection->preview_input(
-                              partition.topic, checked_topics.contains(partition.topic.name), report.notes));
+      add_problem(report,
+                  selection->preview_input(partition.topic, checked_topics.contains(partition.topic_id_at(0)),
+                                           report.notes));
       if (judge != nullptr && report.problems.empty())
         add_problem(report, judge_first_results(partition.topic, conversion.get(), *selection, *judge));
     }
@@ -276,7 +279,9 @@ private:
     const auto topic = is_topic_pattern(name) ? missing_input(name) : cluster_->topic(name);
     if (!topic && topic.error().code == ec::unknown_topic) {
       const auto is_written = [&name](const auto& entry) { return matches_topic(name, entry.first); };
-      if (knows_all_topics_ && std::ranges::none_of(writers_, is_written)) return missing_input(name);
+      if (knows_all_topics_ && std::ranges::none_of(writers_, is_written)
+          && std::ranges::none_of(created_topics_, std::bind_front(matches_topic, name)))
+        return missing_input(name);
       report.notes.push_back("topic " + name
                              + " does not exist yet; the sink waits until a source has created it");
       return {};
@@ -303,6 +308,7 @@ private:
 
   const config_file& config_;
   const client::cluster* cluster_;
+  const std::set<std::string>& created_topics_;
   std::map<std::string, writer> writers_;     // by topic
   std::map<std::string, positions> expected_; // by source
   std::set<std::string> complete_sources_;    // whose expected positions replace the stored ones
@@ -313,7 +319,7 @@ private:
 
 int check_connectors(program::console& term, const command_options& o, const config_file& config) {
   const auto cluster = connect_as_configured(config, o.connection, term);
-  checker all{config, cluster ? &*cluster : nullptr};
+  checker all{config, cluster ? &*cluster : nullptr, o.created_topics};
   bool all_ok = true;
   for (const auto& each : config.connectors)
     all_ok = all.check(term, *each) && all_ok;

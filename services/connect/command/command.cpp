@@ -13,6 +13,30 @@ int refuse_file(program::console& term, const error& why) {
   return program::exit_usage;
 }
 
+// `instead` is the command that also takes queries and workers.
+int refuse_other_parts(program::console& term, const config_file& config, const std::string& instead) {
+  return term.refuse(program::exit_usage, "this command would leave out [" + config.other_part + ']',
+                     instead);
+}
+
+int run_all(program::console& term, const command_options& o, const config_file& config) {
+  return config.other_part.empty() ? run_connectors(term, o, config)
+                                   : refuse_other_parts(term, config, "pessoa run FILE");
+}
+
+int check_all(program::console& term, const command_options& o, const config_file& config) {
+  return config.other_part.empty() ? check_connectors(term, o, config)
+                                   : refuse_other_parts(term, config, "pessoa run --check FILE");
+}
+
+int print_rights(program::console& term, const config_file& config) {
+  if (!config.other_part.empty()) return refuse_other_parts(term, config, "pessoa run --rights FILE");
+  const auto rights = find_rights(config);
+  if (!rights) return program::fail(term, rights.error());
+  term.write(rights->text());
+  return program::exit_ok;
+}
+
 void add_verbs(program::command root, program::invocation& inv, const registry& types,
                const extension_reader& read_extensions) {
   root.require_subcommand();
@@ -37,12 +61,12 @@ void add_verbs(program::command root, program::invocation& inv, const registry& 
       };
 
   const auto run = add_with_file(
-      "run", "Run connectors until Ctrl-C; processes with the same file share the work", run_connectors);
+      "run", "Run connectors until Ctrl-C; processes with the same file share the work", run_all);
   run.add_flag("-e,--exit-at-end", o->ends,
                "End when the sources, and then the sinks, have caught up; fail when one is blocked");
   add_http_listener(run, *o, "HOST:PORT for Prometheus");
 
-  add_with_file("check", "Test settings, connections and rights, and change nothing", check_connectors);
+  add_with_file("check", "Test settings, connections and rights, and change nothing", check_all);
 
   const auto rights =
       root.add_subcommand("rights", "Print the rights that a worker needs on a secured cluster");

@@ -4,8 +4,8 @@
 #include "schema/base/joined.hpp"
 #include "schema/base/shell_word.hpp"
 #include "schema/base/text.hpp"
-#include "schema/files/toml_file.hpp"
 #include "schema/topic_config.hpp"
+#include "services/connect/command/config_table.hpp"
 #include "services/connect/command/description.hpp"
 #include "services/connect/command/expressions.hpp"
 #include "services/connect/command/repeat_setting.hpp"
@@ -13,6 +13,7 @@
 #include "services/connect/runtime/staged_sink.hpp"
 #include "services/connect/runtime/stored_state.hpp"
 #include "services/expressions/expression_tokens.hpp"
+#include "services/program/file_keys.hpp"
 #include "services/program/values.hpp"
 
 #include <algorithm>
@@ -196,24 +197,16 @@ void respell_type(entries& given, const Makers& known) {
   if (known.contains(usual)) *type = usual;
 }
 
-result<void> add_connectors(const std::string& path, const std::string& section, const toml::node& node,
+result<void> add_connectors(const toml::table& table, const std::string& path, const std::string& section,
                             const registry& types, const extension_reader& read_extensions,
                             config_file& out) {
-  const auto remedy = "begin each connector with [" + section + ".NAME]";
-  if (!node.is_table())
-    return mistake_at(path, node.source(), section + " is not a table of connectors", remedy);
-  for (const auto& [key, body] : *node.as_table()) {
-    const std::string name{key.str()};
-    if (!body.is_table())
-      return mistake_at(path, body.source(), pessoa::quoted(name) + " belongs to no connector", remedy);
-    if (!is_connector_name(name))
-      return mistake_at(path, body.source(), pessoa::quoted(name) + " cannot be a connector's name",
-                        joined("use up to ", connector_name_bytes_max, " letters, digits, '_' and '-'"));
-    if (std::ranges::any_of(out.connectors, [&](const auto& other) { return other->name == name; }))
-      return mistake_at(path, body.source(), "a source is called " + name + " too",
+  PESSOA_TRY(const auto all, read_section(table, path, section));
+  for (const auto& each : all) {
+    const auto& name = each.name();
+    if (std::ranges::contains(out.connectors, name, &definition::name))
+      return mistake_at(path, table[section][name].node()->source(), "a source is called " + name + " too",
                         "give each connector a name of its own");
-    entries given;
-    flatten(*body.as_table(), "", path, given);
+    auto given = each.entries();
     if (section == "source")
       respell_type(given, types.sources);
     else
@@ -251,7 +244,7 @@ result<void> add_worker_setting(const std::string& path, const std::string& key,
   } else {
     return mistake_at(
         path, node.source(), pessoa::quoted(key) + " is unknown, or has a wrong value",
-        R"(a file has [source.NAME], [sink.NAME] and [client]; above them, bootstrap = "HOST:PORT" and memory = "64MiB" (1MiB or more))");
+        R"(a file has [source.NAME], [query.NAME], [sink.NAME], [worker.NAME] and [client]; above them, bootstrap = "HOST:PORT" and memory = "64MiB" (1MiB or more))");
   }
   return {};
 }
@@ -293,25 +286,64 @@ error config_file::with_path(error why) const {
   return why;
 }
 
-result<config_file> load_config(const std::string& path, const registry& types,
+result<toml::table> read_config_table(const std::string& path) {
+  auto table = read_toml_file(path);
+  if (table) return std::move(*table);
+  return blocked(table.error().message, table.error().code == ec::invalid_argument
+                                            ? "docs/reference/settings.md has the rules for files of settings"
+                                            : "give a TOML file that this user can read");
+}
+
+result<std::vector<settings>> read_section(const toml::table& table, const std::string& path,
+                                           const std::string& section) {
+  std::vector<settings> out;
+  const auto* node = table.get(section);
+  if (node == nullptr) return out;
+  const std::string kind = section == "source" || section == "sink" ? "connector" : section;
+  const auto remedy = joined("begin each ", kind, " with [", section, ".NAME]");
+  if (!node->is_table())
+    return mistake_at(path, node->source(),
+                      section + " is not a table of " + (kind == "query" ? "queries" : kind + 's'), remedy);
+  for (const auto& [key, body] : *node->as_table()) {
+    const std::string name{key.str()};
+    if (!body.is_table())
+      return mistake_at(path, body.source(), pessoa::quoted(name) + " belongs to no " + kind, remedy);
+    if (!is_connector_name(name))
+      return mistake_at(path, body.source(), joined(pessoa::quoted(name), " cannot be a ", kind, "'s name"),
+                        joined("use up to ", connector_name_bytes_max, " letters, digits, '_' and '-'"));
+    entries given;
+    flatten(*body.as_table(), "", path, given);
+    out.emplace_back(path, section, name, std::move(given));
+  }
+  return out;
+}
+
+result<config_file> read_config(const toml::table& table, const std::string& path, const registry& types,
                                 const extension_reader& read_extensions, client_table client) {
-  const auto table = read_toml_file(path);
-  if (!table)
-    return blocked(table.error().message,
-                   table.error().code == ec::invalid_argument
-                       ? "docs/reference/settings.md has the rules for files of settings"
-                       : "give a TOML file that this user can read");
   config_file out;
   std::error_code failure;
   if (!path.starts_with("/dev/") && std::filesystem::is_regular_file(path, failure))
     out.path = std::filesystem::absolute(path, failure).string();
-  for (const auto& [key, node] : *table)
-    if (key != "source" && key != "sink" && (key != "client" || client == client_table::read))
-      PESSOA_CHECK(add_worker_setting(path, std::string{key.str()}, node, out));
+  for (const auto& [key, node] : table) {
+    const std::string name{key.str()};
+    if (name == "query" || name == "worker") {
+      PESSOA_TRY(const auto parts, read_section(table, path, name));
+      if (out.other_part.empty() && !parts.empty()) out.other_part = name + '.' + parts.front().name();
+    } else if (name != "source" && name != "sink" && (name != "client" || client == client_table::read)
+               && !std::ranges::contains(program::keys_of_apply, name)) {
+      PESSOA_CHECK(add_worker_setting(path, name, node, out));
+    }
+  }
   for (const auto* section : {"source", "sink"})
-    if (const auto* node = table->get(section))
-      PESSOA_CHECK(add_connectors(path, section, *node, types, read_extensions, out));
-  if (out.connectors.empty())
+    PESSOA_CHECK(add_connectors(table, path, section, types, read_extensions, out));
+  return out;
+}
+
+result<config_file> load_config(const std::string& path, const registry& types,
+                                const extension_reader& read_extensions, client_table client) {
+  PESSOA_TRY(const auto table, read_config_table(path));
+  PESSOA_TRY(auto out, read_config(table, path, types, read_extensions, client));
+  if (out.connectors.empty() && out.other_part.empty())
     return blocked(path + " has no connector",
                    "add a [source.NAME] or a [sink.NAME]; docs/connect.md has recipes");
   return out;
@@ -319,8 +351,8 @@ result<config_file> load_config(const std::string& path, const registry& types,
 
 result<client::cluster> connect_as_configured(const config_file& config, program::connection_options flags,
                                               program::console& term) {
-  if (!flags.bootstrap && !flags.profile) flags.bootstrap = config.bootstrap;
-  PESSOA_TRY(const auto where, program::resolve(flags, term));
+  PESSOA_TRY(const auto where,
+             program::resolve(program::with_default_bootstrap(std::move(flags), config.bootstrap), term));
   auto given = program::settings_for(where);
   // Readers wait so long for the transaction of a dead worker that nobody replaces.
   PESSOA_CHECK(given.set("transaction.timeout.ms", "10000"));

@@ -14,6 +14,7 @@ struct config_file {
   std::map<std::string, std::string> client_settings;
   std::set<std::string> keyed_by_value; // connectors whose `key` expression reads `value`
   std::vector<std::string> warnings;
+  std::string other_part; // the first that is no connector, such as "query.totals"
   std::map<std::string, std::string>
       table_warnings; // by sink; for one that turns out to read a compacted topic
   std::string path;   // absolute; empty if it cannot be read again

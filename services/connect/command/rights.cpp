@@ -37,12 +37,11 @@ result<void> add_rights(const definition& of, program::needed_rights& into) {
 
 } // namespace
 
-int print_rights(program::console& term, const config_file& config) {
+result<program::needed_rights> find_rights(const config_file& config) {
   program::needed_rights rights;
   for (const auto& each : config.connectors)
-    if (const auto added = add_rights(*each, rights); !added) return program::fail(term, added.error());
-  term.write(rights.text());
-  return program::exit_ok;
+    PESSOA_CHECK(add_rights(*each, rights));
+  return rights;
 }
 
 } // namespace pessoa::connect

@@ -1,16 +1,13 @@
 // pessoa connect run FILE [-e]: two threads for each connector, one for its worker's steps and one for its calls.
 #include "client/cluster_state.hpp"
 #include "client/scan.hpp"
-#include "schema/exposure.hpp"
 #include "services/connect/command/call_thread.hpp"
 #include "services/connect/command/description.hpp"
 #include "services/connect/command/prometheus.hpp"
-#include "services/connect/command/serving_sink.hpp"
-#include "services/connect/command/verbs.hpp"
+#include "services/connect/command/sink_pages.hpp"
 #include "services/connect/runtime/topic_patterns.hpp"
 #include "services/connect/runtime/worker.hpp"
 #include "services/program/interrupt.hpp"
-#include "services/program/metrics_page.hpp"
 #include "services/program/values.hpp"
 
 #include <sys/resource.h>
@@ -31,21 +28,21 @@ void raise_descriptor_limit() {
 
 class worker_threads {
 public:
-  worker_threads(program::console& term, const client::cluster& cluster, program::metrics_page* page,
+  worker_threads(program::console& term, const client::cluster& cluster, program::metrics_output report,
                  bool ends)
-      : term_(term), cluster_(cluster), home_(*cluster.internals()), page_(page), ends_(ends) {}
+      : term_(term), cluster_(cluster), home_(*cluster.internals()), report_(std::move(report)), ends_(ends) {
+  }
 
   // Returns when all have ended. One that fails stops the others.
-  void run(const definitions& connectors, const config_file& config) {
+  void run(const definitions& connectors, const config_file& config, size_t sharers) {
     std::vector<std::jthread> threads;
     threads.reserve(connectors.size());
     for (const auto& each : connectors)
-      threads.emplace_back(
-          [this, each, &connectors, &config, share = config.memory_bytes / connectors.size()] {
-            if (connectors.front()->is_source()) await_topics(*each);
-            warn_of_tables(*each, config);
-            work(std::make_shared<definition>(with_cluster(*each, cluster_)), share, config);
-          });
+      threads.emplace_back([this, each, &connectors, &config, share = config.memory_bytes / sharers] {
+        if (connectors.front()->is_source()) await_topics(*each);
+        warn_of_tables(*each, config);
+        work(std::make_shared<definition>(with_cluster(*each, cluster_)), share, config);
+      });
   }
 
   void stop() { stop_.request_stop(); }
@@ -53,6 +50,10 @@ public:
   [[nodiscard]] const std::optional<error>& failure() const { return failure_; }
 
 private:
+  [[nodiscard]] std::string label_of(const std::string& name) const {
+    return term_.is_part() ? "" : name + ": ";
+  }
+
   // The sources beside a sink get a moment to create its topics, before it reports them as missing.
   void await_topics(const definition& of) const {
     const auto until = home_.core->now() + std::chrono::seconds{3};
@@ -74,9 +75,9 @@ private:
 
   void work(const std::shared_ptr<const definition>& of, size_t memory_bytes, const config_file& config) {
     const auto with_path = [&config](std::string text) { return config.with_path(std::move(text)); };
-    const auto log = [this, with_path, name = of->name](const std::string& line) {
+    const auto log = [this, with_path, label = label_of(of->name)](const std::string& line) {
       const std::lock_guard lock{mutex_};
-      term_.log(name + ": " + with_path(line));
+      term_.log(label + with_path(line));
     };
     call_thread calls;
     worker running{home_.core,
@@ -92,7 +93,7 @@ private:
     bool is_stopping = false;
     for (auto report_at = home_.core->now(); !(ended = running.step()); running.wait()) {
       if (stopped() && !std::exchange(is_stopping, true)) running.stop();
-      if (page_ == nullptr || home_.core->now() < report_at) continue;
+      if (!report_ || home_.core->now() < report_at) continue;
       report_at = home_.core->now() + std::chrono::seconds{1};
       report(of->name, running.current_metrics());
     }
@@ -105,7 +106,7 @@ private:
   }
 
   void fail(const std::string& name, error why) {
-    why.message = name + ": " + why.message;
+    why.message = label_of(name) + why.message;
     stop();
     const std::lock_guard lock{mutex_};
     if (!failure_) failure_ = std::move(why);
@@ -117,14 +118,14 @@ private:
     std::vector<std::string> troubled;
     for (const auto& [connector, each] : metrics_)
       if (each.blocked_tasks + each.retrying_tasks > 0) troubled.push_back(connector);
-    page_->update(to_prometheus(metrics_),
-                  troubled.empty() ? "" : "blocked or retrying: " + program::join(troubled, ", "));
+    report_(to_prometheus(metrics_),
+            troubled.empty() ? "" : "blocked or retrying: " + program::join(troubled, ", "));
   }
 
   program::console& term_;
   const client::cluster& cluster_;
   const client::cluster::state& home_;
-  program::metrics_page* page_;
+  program::metrics_output report_;
   bool ends_;
   std::stop_source stop_;
   std::mutex mutex_; // for the console, and for the two below
@@ -132,87 +133,50 @@ private:
   std::optional<error> failure_;
 };
 
-// Readers would send their token in plain text.
-pessoa::result<void> check_token_exposure(program::console& term, const command_options& o,
-                                          const std::string& sink) {
-  if (!o.http_tls.certificate_file.empty()) return {};
-  PESSOA_TRY(const auto insecure, program::is_insecure(term, o.http_tls));
-  PESSOA_TRY(const auto risk, check_exposure({"catalog of sink " + sink,
-                                              {o.http_address->host},
-                                              "its serve_token would cross the network without TLS",
-                                              "give --tls-cert and --tls-key"},
-                                             insecure));
-  if (!risk.empty()) term.warn(risk);
-  return {};
-}
-
-// Empty if no sink has pages.
-pessoa::result<program::metrics_page::page_maker> pages_of_sinks(program::console& term,
-                                                                 const command_options& o,
-                                                                 const config_file& config,
-                                                                 const client::cluster& cluster) {
-  std::vector<std::shared_ptr<sink>> sinks;
-  std::vector<serving_sink*> servers;
-  for (const auto& each : config.connectors) {
-    if (!each->is_staged) continue;
-    auto* server =
-        dynamic_cast<serving_sink*>(sinks.emplace_back(with_descriptions(*each, &cluster).make_sink()).get());
-    if (server == nullptr) continue;
-    if (server->takes_token()) PESSOA_CHECK(check_token_exposure(term, o, each->name));
-    for (const auto& warning : server->listen_on(*o.http_address))
-      term.warn(each->name + ": " + warning);
-    servers.push_back(server);
-  }
-  if (servers.empty()) return program::metrics_page::page_maker{};
-  return program::metrics_page::page_maker{[sinks, servers](const program::page_request& request) {
-    return servers.front()->serve(request, servers);
-  }};
-}
-
-// Null without --http-listen.
-pessoa::result<std::unique_ptr<program::metrics_page>> start_listener(program::console& term,
-                                                                      const command_options& o,
-                                                                      const config_file& config,
-                                                                      const client::cluster& cluster) {
-  PESSOA_TRY(auto tls, program::make_tls(o.http_tls));
-  if (!o.http_address && tls)
-    return pessoa::error{ec::invalid_argument,
-                         "--tls-cert is for the listener of --http-listen: give that too"};
-  if (!o.http_address) return std::unique_ptr<program::metrics_page>{};
-  PESSOA_TRY(auto pages, pages_of_sinks(term, o, config, cluster));
-  return program::metrics_page::start(*o.http_address, std::move(pages), std::move(tls));
+// Until the connectors of `rounds`, one round after the other, have ended. `sharers` have the memory; 0: those of a round.
+int run_rounds(program::console& term, worker_threads& workers, const config_file& config,
+               const std::vector<definitions>& rounds, size_t sharers) {
+  raise_descriptor_limit();
+  const program::interrupts signals{term.stop_token()};
+  const program::end_watch watch{signals, -1, [&workers] { workers.stop(); }};
+  for (const auto& round : rounds)
+    if (!workers.stopped()) workers.run(round, config, sharers > 0 ? sharers : round.size());
+  const auto& failure = workers.failure();
+  if (failure) program::fail(term, config.with_path(*failure));
+  return failure ? program::exit_failed : program::exit_ok;
 }
 
 } // namespace
 
-void add_http_listener(const program::command& to, command_options& into, const std::string& about) {
-  to.add_parsed("--http-listen", into.http_address, parse_host_port, about);
-  program::add_served_tls(to, into.http_tls, "Take a sink's serve_token beyond loopback without TLS");
-}
-
 int run_connectors(program::console& term, const command_options& o, const config_file& config) {
-  raise_descriptor_limit();
   const auto cluster = connect_as_configured(config, o.connection, term);
   if (!cluster) return program::fail(term, cluster.error());
-  const auto started = start_listener(term, o, config, *cluster);
+  auto pages =
+      o.http_address ? pages_of_sinks(term, o, config, *cluster) : program::metrics_page::page_maker{};
+  if (!pages) return term.fail(pages.error());
+  const auto started = start_listener(term, o, std::move(*pages));
   if (!started) return term.fail(started.error());
-  const auto& page = *started;
-  const auto* scheme = o.http_tls.certificate_file.empty() ? "http://" : "https://";
-  const auto url = page ? scheme + page->address() : "";
-  if (page) term.say("metrics at " + url + "/metrics");
+  auto* page = started->get();
   program::announce(term, *cluster);
-  if (o.introduce) o.introduce(*cluster, url);
-  worker_threads workers{term, *cluster, page.get(), o.ends};
-  const program::interrupts signals;
-  const program::end_watch watch{signals, -1, [&workers] { workers.stop(); }};
+  if (o.introduce) o.introduce(*cluster, page != nullptr ? url_of(*page, o) : "");
+  program::metrics_output report;
+  if (page != nullptr) report = std::bind_front(&program::metrics_page::update, page);
+  worker_threads workers{term, *cluster, report, o.ends};
   // With -e, a sink's end is known only when the sources have reached theirs.
   const auto& all = config.connectors;
   const auto second = o.ends ? std::ranges::find_if_not(all, &definition::is_source) : all.end();
-  workers.run({all.begin(), second}, config);
-  if (!workers.stopped()) workers.run({second, all.end()}, config);
-  const auto& failure = workers.failure();
-  if (failure) program::fail(term, config.with_path(*failure));
-  return failure ? program::exit_failed : program::exit_ok;
+  return run_rounds(term, workers, config, {definitions(all.begin(), second), definitions(second, all.end())},
+                    0);
+}
+
+int run_connector(program::console& term, const program::connection_options& connection,
+                  const config_file& config, const std::string& name, const program::metrics_output& report) {
+  const auto cluster = connect_as_configured(config, connection, term);
+  if (!cluster) return program::fail(term, cluster.error());
+  worker_threads workers{term, *cluster, report, false};
+  const auto& all = config.connectors;
+  return run_rounds(term, workers, config, {definitions{*std::ranges::find(all, name, &definition::name)}},
+                    all.size());
 }
 
 } // namespace pessoa::connect

@@ -49,7 +49,9 @@ error settings::mistake(const std::string& key, const std::string& why) const {
     return blocked(why.starts_with("has no") ? "the " + section_ + ' ' + why : why, ""); // from flags
   return blocked(joined(file_, found == entries_.end() ? "" : joined(" line ", found->second.line), ": [",
                         section_, '.', name_, "] ", why),
-                 "docs/reference/connectors.md lists each connector's settings");
+                 section_ == "source" || section_ == "sink"
+                     ? "docs/reference/connectors.md lists each connector's settings"
+                     : "docs/reference/run.md lists the settings");
 }
 
 void settings::refuse(const std::string& key, const std::string& why) {

@@ -8,6 +8,7 @@ namespace pessoa::connect {
 std::unique_ptr<source> make_file_source(settings& given);
 std::unique_ptr<source> make_postgres_source(settings& given);
 std::unique_ptr<source> make_s3_source(settings& given);
+std::unique_ptr<source> make_schedule_source(settings& given);
 
 std::unique_ptr<sink> make_elasticsearch_sink(settings& given);
 std::unique_ptr<sink> make_file_sink(settings& given);

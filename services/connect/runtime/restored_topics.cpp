@@ -1,5 +1,6 @@
 #include "services/connect/runtime/restored_topics.hpp"
 
+#include "client/worker/first_topic_id.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/result.hpp"
 #include "services/connect/runtime/definition.hpp"
@@ -19,11 +20,7 @@ bool is_from_bucket(const client::topic_info& topic) {
 } // namespace
 
 const std::string& sink_partition::topic_id_at(int64_t offset) const {
-  if (is_unpromoted(topic)) return topic.origins.front().id;
-  const auto* first = &topic.id;
-  for (const auto& origin : topic.origins)
-    if (offset < end_in(origin.ends, index)) first = &origin.id;
-  return *first;
+  return client::first_topic_id(topic, index, offset);
 }
 
 int64_t next_id_change(const sink_partition& partition, int64_t from) {

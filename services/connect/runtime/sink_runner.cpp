@@ -310,7 +310,7 @@ routine<void> sink_runner::flush(session& at) {
     gathered.ready = gathered.entries.size();
   const std::function<result<bool>()> transform =
       [all = at.gathered, of = context_.options.of, appends, topic = at_.topic,
-       was_checked = share_->checked_topics.contains(at_.topic),
+       was_checked = share_->checked_topics.contains(at.partition->topic_id_at(0)),
        growth_max = context_.options.memory_bytes / 2]() -> result<bool> {
     if (of->selection) PESSOA_CHECK(of->selection->follow_input(topic, all->slices));
     PESSOA_CHECK(all->transform(*of, appends, growth_max));
@@ -321,7 +321,7 @@ routine<void> sink_runner::flush(session& at) {
     PESSOA_ASSERT(first <= gathered.ready, describe(at.from), first, gathered.ready);
     if (first == gathered.ready && first < gathered.entries.size()) {
       PESSOA_AWAIT_TRY(const bool is_checked, context_.call<bool>(transform));
-      if (is_checked) PESSOA_AWAIT_CHECK(save_checked_select());
+      if (is_checked) PESSOA_AWAIT_CHECK(save_checked_select(at.partition->topic_id_at(0)));
     }
     PESSOA_AWAIT_TRY(first, write_part(at, first, count_max));
   }
@@ -334,12 +334,12 @@ routine<void> sink_runner::flush(session& at) {
   co_return result<void>{};
 }
 
-routine<void> sink_runner::save_checked_select() {
-  if (share_->checked_topics.contains(at_.topic)) co_return result<void>{};
+routine<void> sink_runner::save_checked_select(std::string topic_id) {
+  if (share_->checked_topics.contains(topic_id)) co_return result<void>{};
   const std::vector<client::record> records(
-      1, position_record(0, joined(checked_select_prefix, at_.topic), select_checksum(context_.of())));
+      1, position_record(0, joined(checked_select_prefix, topic_id), select_checksum(context_.of())));
   PESSOA_AWAIT_CHECK(context_.writer.write(context_.state_topic.info.name, records));
-  share_->checked_topics.insert(at_.topic);
+  share_->checked_topics.insert(topic_id);
   co_return result<void>{};
 }
 

@@ -53,7 +53,7 @@ private:
   routine<void> check_deletions(session& at);
   [[nodiscard]] bool is_due(const session& at) const;
   routine<void> flush(session& at);
-  routine<void> save_checked_select();
+  routine<void> save_checked_select(std::string topic_id);
   routine<void> check_keys(session& at);
   routine<void> notice_promotion(session& at);
   routine<size_t> write_part(session& at, size_t first, size_t& count_max);

@@ -553,6 +553,7 @@ routine<void> source_runner::commit(session& at) {
 }
 
 void source_runner::confirm(const session& at, position_changes stored) {
+  std::erase_if(stored, [](const auto& each) { return each.first.starts_with(checked_select_prefix); });
   if (stored.empty() || !is_open_) return;
   context_.call<void>([from = at.from, stored = std::move(stored)] {
     (*from)->committed(stored);

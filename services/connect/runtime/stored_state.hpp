@@ -67,7 +67,7 @@ struct stored_state {
   result<void> apply(const client::received& record);
   // The keys of the settings that differ, joined with commas.
   [[nodiscard]] std::string differences(const definition& from) const;
-  // The topics whose records have shown the names of its present `select`.
+  // The topics whose records have shown the names of its present `select`: a source's by name, and a sink's by their first id.
   [[nodiscard]] std::set<std::string> checked_topics(const definition& of) const;
   // Of a sink, about its present topics.
   [[nodiscard]] notes warnings() const;

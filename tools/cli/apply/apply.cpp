@@ -5,6 +5,7 @@
 #include "services/program/connection.hpp"
 #include "services/program/values.hpp"
 #include "tools/cli/apply/execution.hpp"
+#include "tools/cli/apply/part_check.hpp"
 #include "tools/cli/apply/plan_output.hpp"
 #include "tools/cli/apply/wanted_file.hpp"
 
@@ -49,9 +50,14 @@ public:
       file->mistakes.push_back(
           {0, "the file is empty; to prune all that it has created, add --allow-destructive"});
     if (!file->mistakes.empty()) return refuse(file->mistakes);
+    if (!file->text_with_parts.empty())
+      if (const int status = check_parts(o_.file, file->text_with_parts, term_); status != program::exit_ok) {
+        term_.say("nothing was changed");
+        return status;
+      }
     if (file->is_empty) term_.warn(file_name() + " is empty");
     deadline_ = now() + o_.wait;
-    const auto cluster = connect_patiently();
+    const auto cluster = connect_patiently(program::with_default_bootstrap(o_.connection, file->bootstrap));
     if (!cluster) return program::fail(term_, cluster.error());
     program::announce(term_, *cluster);
     auto prepared = prepare_patiently(*cluster, file->wanted);
@@ -81,9 +87,9 @@ private:
     return true;
   }
 
-  client::result<client::cluster> connect_patiently() {
+  client::result<client::cluster> connect_patiently(const program::connection_options& connection) {
     for (;;) {
-      auto cluster = program::connect(o_.connection, term_);
+      auto cluster = program::connect(connection, term_);
       const bool may_be_starting =
           !cluster && (cluster.error().code == ec::disconnected || cluster.error().retriable());
       if (!may_be_starting || !wait_for("a node to answer")) return cluster;
@@ -180,6 +186,7 @@ void add_apply(program::command root, program::invocation& inv) {
       "  [[acls]]           user, operations, topics, groups, transactional_ids, cluster, host, deny\n"
       "  [[quotas]]         user, client_id, produce, consume, mutations\n"
       "  [schemas.SUBJECT]  file, text, type, references, compatibility, required\n"
+      "It also checks the parts that 'pessoa run' runs, and connects to the file's bootstrap.\n"
       "A listed user loses every right that the file does not give it.\n"
       "Above them, name = \"NAME\" tells the file from others when it prunes; by default its path does.");
   app.callback([&inv, o] { inv.run = [&term = inv.term, o] { return apply::apply_run{term, *o}.run(); }; });

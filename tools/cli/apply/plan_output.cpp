@@ -43,14 +43,4 @@ program::json plan_as_json(const plan& planned, size_t done, bool is_dry_run) {
           {"dryRun", is_dry_run}};
 }
 
-std::vector<std::string> mistakes_as_text(const std::string& file, mistake_list mistakes) {
-  std::ranges::stable_sort(mistakes, {}, &mistake::line);
-  std::vector<std::string> out;
-  for (const auto& each : mistakes) {
-    auto text = joined(file, each.line > 0 ? joined(" line ", each.line) : "", ": ", each.text);
-    if (out.empty() || out.back() != text) out.push_back(std::move(text));
-  }
-  return out;
-}
-
 } // namespace pessoa::cli::apply

@@ -10,7 +10,5 @@ namespace pessoa::cli::apply {
 std::string change_as_text(const change& next);
 // `done`: so many of the changes were made.
 program::json plan_as_json(const plan& planned, size_t done, bool is_dry_run);
-// "shop.toml line 7: ...", in order of line, and each only once.
-std::vector<std::string> mistakes_as_text(const std::string& file, mistake_list mistakes);
 
 } // namespace pessoa::cli::apply

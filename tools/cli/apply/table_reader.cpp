@@ -38,6 +38,7 @@ std::string remedy_for_key(const std::string& key, const toml::node& value,
   if (word == "password" && knows("password_file"))
     return "keep the password out of this file, and give password_file or password_env";
   if (word.starts_with("replication") && knows("replicas")) return "did you mean replicas?";
+  if (word == "queries" && knows("query")) return "did you mean query?";
   if (word == "settings" && knows("config")) return "did you mean config?";
   if (const auto near = nearest(word, known); !near.empty()) return "did you mean " + near + '?';
   auto remedy = "its keys are " + program::join(known, ", ");

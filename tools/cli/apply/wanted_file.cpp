@@ -10,6 +10,7 @@
 #include "schema/limits.hpp"
 #include "schema/records/queue_defaults.hpp"
 #include "schema/setting_units.hpp"
+#include "services/program/file_keys.hpp"
 #include "services/program/values.hpp"
 #include "services/registry/store/rules.hpp"
 #include "services/registry/store/topic_guards.hpp"
@@ -89,7 +90,8 @@ wanted_queue read_queue(const std::string& name, table_reader& in) {
 
 class file_reader {
 public:
-  file_reader(std::filesystem::path folder, const program::console& term, wanted_state& out)
+  // Without `term`, it opens no other file and reads no variable.
+  file_reader(std::filesystem::path folder, const program::console* term, wanted_state& out)
       : folder_(std::move(folder)), term_(term), out_(out) {}
 
   void read(table_reader& top) {
@@ -126,10 +128,10 @@ private:
   }
 
   [[nodiscard]] result<std::string> password_of_variable(const std::string& name) const {
-    if (term_.variable(name).empty())
+    if (term_->variable(name).empty())
       return {ec::invalid_argument,
               "the variable " + pessoa::quoted(name) + " is not set: put the password into it"};
-    return parse_password(term_.variable(name), "the variable " + name);
+    return parse_password(term_->variable(name), "the variable " + name);
   }
 
   void add_rules(table_reader& in, const std::string& key, const std::vector<access_rule>& rules) {
@@ -145,7 +147,7 @@ private:
       in.refuse("", "give exactly one of password_file, password_env and no_password = true");
     for (const auto& [key, find] : {std::pair{"password_file", &file_reader::password_of_file},
                                     {"password_env", &file_reader::password_of_variable}})
-      if (const auto origin = in.text(key))
+      if (const auto origin = in.text(key); origin && term_ != nullptr)
         if (const auto password = (this->*find)(*origin); in.accept(key, password)) user.password = *password;
     for (const auto& [key, patterns] : {std::pair{"produce", &user_grants::produce},
                                         {"consume", &user_grants::consume},
@@ -201,7 +203,7 @@ private:
     const auto file = in.text("file");
     schema.text = in.text("text").value_or("");
     if (in.has("file") == in.has("text")) return in.refuse("", "give either file or text");
-    if (file)
+    if (file && term_ != nullptr)
       if (const auto text = read_schema_file(folder_ / *file); in.accept("file", text)) schema.text = *text;
     const auto format =
         in.has("type") ? in.parsed("type", parse_schema_type) : format_of_extension(file.value_or(""));
@@ -228,9 +230,18 @@ private:
   }
 
   const std::filesystem::path folder_;
-  const program::console& term_;
+  const program::console* term_;
   wanted_state& out_;
 };
+
+void read_tables(const toml::table& table, const std::filesystem::path& folder, const program::console* term,
+                 wanted_file& into) {
+  table_reader::key_list keys{program::keys_of_apply.begin(), program::keys_of_apply.end()};
+  keys.insert(keys.end(), program::keys_of_run.begin(), program::keys_of_run.end());
+  table_reader top{table, "the file", keys, into.mistakes};
+  into.bootstrap = top.text("bootstrap");
+  file_reader{folder, term, into.wanted}.read(top);
+}
 
 bool is_own_path(const std::string& path) {
   std::error_code unknown;
@@ -251,10 +262,28 @@ result<wanted_file> read_wanted_file(const std::string& path, const program::con
   wanted.path = std::filesystem::absolute(path == "-" ? "/dev/stdin" : path, unknown).lexically_normal();
   wanted.owner = wanted.path;
   wanted.is_identified = is_own_path(wanted.path);
-  auto folder = wanted.is_identified ? std::filesystem::path{path}.parent_path() : std::filesystem::path{};
-  table_reader top{
-      table, "the file", {"name", "topics", "queues", "users", "acls", "quotas", "schemas"}, out.mistakes};
-  file_reader{std::move(folder), term, wanted}.read(top);
+  const auto folder =
+      wanted.is_identified ? std::filesystem::path{path}.parent_path() : std::filesystem::path{};
+  read_tables(table, folder, &term, out);
+  if (std::ranges::any_of(program::keys_of_run,
+                          [&](auto key) { return key != "bootstrap" && table.contains(key); }))
+    out.text_with_parts = text;
+  return out;
+}
+
+wanted_file outline_wanted_file(const toml::table& table) {
+  wanted_file out;
+  read_tables(table, {}, nullptr, out);
+  return out;
+}
+
+std::vector<std::string> mistakes_as_text(const std::string& file, mistake_list mistakes) {
+  std::ranges::stable_sort(mistakes, {}, &mistake::line);
+  std::vector<std::string> out;
+  for (const auto& each : mistakes) {
+    auto text = joined(file, each.line > 0 ? joined(" line ", each.line) : "", ": ", each.text);
+    if (out.empty() || out.back() != text) out.push_back(std::move(text));
+  }
   return out;
 }
 

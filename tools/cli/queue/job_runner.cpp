@@ -18,10 +18,7 @@ namespace {
 // Between SIGTERM and SIGKILL.
 constexpr std::chrono::seconds job_grace{2};
 
-std::string name_of_job(const client::queue_worker::job& job) {
-  return joined(client::to_string(client::topic_partition{std::string{job->topic}, job->partition}),
-                " offset ", job->offset, ", delivery ", job.deliveries());
-}
+using jobs::name_of_job;
 
 std::string reason_of_exit(const job_exit& exit) {
   return exit.signal == 0 ? joined("exit status ", exit.status)
@@ -44,7 +41,7 @@ client::error cannot_execute(const std::string& program, int number) {
 
 } // namespace
 
-job_runner::stop_cause job_runner::run() {
+stop_cause job_runner::run() {
   std::thread supervisor{[this] { supervise(); }};
   const auto credit = static_cast<size_t>(std::min(limits_.parallel, limits_.count.value_or(INT64_MAX)));
   for (bool goes_on = true; goes_on;) {

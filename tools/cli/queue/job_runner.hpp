@@ -3,7 +3,7 @@
 // The thread of run() takes jobs and starts processes. A second one collects and ends processes, and attends to signals.
 #pragma once
 
-#include "services/program/repeated_rows.hpp"
+#include "services/jobs/job_limits.hpp"
 #include "services/schemas/record_decoding.hpp"
 #include "tools/cli/queue/error_relay.hpp"
 #include "tools/cli/queue/job_processes.hpp"
@@ -16,20 +16,10 @@ namespace pessoa::cli {
 
 inline constexpr int rejecting_status = 65; // EX_DATAERR
 
-struct job_limits {
-  int64_t parallel = 1;
-  std::optional<int64_t> count;
-  std::optional<std::chrono::milliseconds> timeout;
-  program::repeat_policy repeated_rows = program::repeat_policy::stop;
-};
+using jobs::job_limits, jobs::stop_cause;
 
 class job_runner {
 public:
-  struct stop_cause {
-    enum class kind : uint8_t { interrupted, counted, empty, failed } is = kind::failed;
-    client::error failure = {};
-  };
-
   // The references outlive it. `program` is for messages. Without `relay`, no reason has any of a job's error output.
   job_runner(program::console& term, client::queue_worker& worker, job_processes& processes,
              job_inputs inputs, std::string program, job_limits limits,

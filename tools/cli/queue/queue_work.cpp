@@ -1,6 +1,7 @@
-// pessoa queue work NAME -- PROGRAM: runs a program once for each job.
+// pessoa queue work NAME -- PROGRAM, or --url URL: runs a program once for each job, or posts the job.
 #include "schema/base/joined.hpp"
 #include "schema/topic_config.hpp"
+#include "services/jobs/url_runner.hpp"
 #include "services/program/values.hpp"
 #include "services/schemas/record_schemas.hpp"
 #include "tools/cli/queue/empty_watch.hpp"
@@ -17,6 +18,7 @@ struct queue_work_options {
   program::connection_options connection;
   std::string name;
   std::vector<std::string> topics, program;
+  std::optional<std::string> url;
   job_limits limits;
   schemas::schema_flags schemas;
   bool until_empty = false, keeps_stderr = false;
@@ -57,18 +59,9 @@ int report_lost_jobs(program::console& term, const empty_watch& watch,
 
 // `before`: with -e or -n, the queue as it was before the worker began.
 int run_jobs(program::console& term, const queue_work_options& o, const client::cluster& cluster,
-             client::queue_worker& worker, job_processes& processes, const schemas::decoding_setup& decoding,
-             const client::queue_description& before) {
-  using enum job_runner::stop_cause::kind;
+             client::queue_worker& worker, auto& runner, const client::queue_description& before) {
+  using enum stop_cause::kind;
   constexpr std::chrono::milliseconds empty_check_interval{100}, idle_check_interval{2000};
-  std::unique_ptr<error_relay> relay;
-  if (o.keeps_stderr) {
-    auto created = error_relay::create();
-    if (!created) return term.fail(created.error());
-    relay = std::move(*created);
-  }
-  job_runner runner{term,     worker,   processes,  {o.name, term.env(), o.program}, o.program.front(),
-                    o.limits, decoding, relay.get()};
   term.say(joined("working on queue ", o.name, ": ", program::join(worker.topics(), ", ")));
   empty_watch watch{term, cluster, o.name, worker.topics()};
   std::optional<periodic_request> checks;
@@ -84,7 +77,7 @@ int run_jobs(program::console& term, const queue_work_options& o, const client::
     checks.emplace(cluster, idle_check_interval, [&](const client::cluster&) {
       if (runner.is_idle()) watch.tell_of_unread_records();
     });
-  const auto cause = runner.run();
+  const stop_cause cause = runner.run();
   // After a timeout the cluster has had its time already.
   const auto closed =
       cause.failure.code == ec::timed_out ? worker.close(std::chrono::seconds{1}) : worker.close();
@@ -107,15 +100,46 @@ int run_jobs(program::console& term, const queue_work_options& o, const client::
   return o.is_to_end() ? report_lost_jobs(term, watch, before, cause.is == empty) : program::exit_ok;
 }
 
+jobs::job_poster make_plain_poster(const std::string& url) {
+  const auto transport = std::make_shared<http_transport>(http_options{
+      "pessoa/" PESSOA_VERSION, "", "ca_file in a file for 'pessoa run'", 32 << 20, jobs::usual_job_timeout});
+  return [url, transport](http_request request) -> jobs::post_result {
+    request.url = url;
+    auto answer = transport->send(request);
+    if (!answer) {
+      const auto remedy = transport->remedy_for(answer.error());
+      return {std::nullopt, transport->has_sent(),
+              answer.error().message + (remedy.empty() ? "" : "; " + remedy)};
+    }
+    auto text = answer->succeeded() ? "" : answer->summary({});
+    return {std::move(*answer), true, std::move(text)};
+  };
+}
+
+std::optional<std::string> find_contradiction(const queue_work_options& o) {
+  if (o.url.has_value() == !o.program.empty()) return "give either a PROGRAM after --, or --url";
+  if (!o.url) return o.schemas.find_contradiction();
+  if (o.keeps_stderr)
+    return "--keep-stderr needs a PROGRAM; a dead letter has the beginning of the server's answer";
+  if (o.limits.parallel > jobs::concurrency_max)
+    return joined("--url takes at most ", jobs::concurrency_max, " jobs at a time");
+  if (const auto url = parse_http_url(*o.url); !url) return "--url " + url.error().message;
+  return o.schemas.find_contradiction();
+}
+
 int work_on_queue(program::console& term, const queue_work_options& o) {
-  if (const auto why = o.schemas.find_contradiction()) return term.usage(*why, "pessoa queue work");
-  const auto path = find_job_program(o.program.front(), term.env());
-  if (!path)
-    return term.refuse(program::status_of(path.error().code), path.error().message,
-                       "name an executable file after --; for a line of shell code: -- sh -c 'CODE'");
-  // Before the connection, which has a thread.
-  const auto processes = job_processes::create(*path, o.program, static_cast<size_t>(o.limits.parallel));
-  if (!processes) return term.fail(processes.error());
+  if (const auto why = find_contradiction(o)) return term.usage(*why, "pessoa queue work");
+  std::unique_ptr<job_processes> processes;
+  if (!o.url) {
+    const auto path = find_job_program(o.program.front(), term.env());
+    if (!path)
+      return term.refuse(program::status_of(path.error().code), path.error().message,
+                         "name an executable file after --; for a line of shell code: -- sh -c 'CODE'");
+    // Before the connection, which has a thread.
+    auto created = job_processes::create(*path, o.program, static_cast<size_t>(o.limits.parallel));
+    if (!created) return term.fail(created.error());
+    processes = std::move(*created);
+  }
   auto cluster = program::connect(o.connection, term);
   if (!cluster) return program::fail(term, cluster.error());
   const auto schemas = schemas::open_record_schemas(o.schemas, *cluster, term);
@@ -124,27 +148,43 @@ int work_on_queue(program::console& term, const queue_work_options& o) {
   if (!before && before.error().code == ec::not_found) before = client::queue_description{};
   if (!before) return fail_for_queue(term, before.error());
   auto worker = client::queue_worker::create(*cluster, o.name, o.topics);
-  if (worker) return run_jobs(term, o, *cluster, *worker, **processes, schemas->decoding, *before);
-  auto why = worker.error();
-  if (why.code == ec::not_found && o.topics.empty()) why.hint = "name the topics of its jobs with --from";
-  return fail_for_queue(term, why);
+  if (!worker) {
+    auto why = worker.error();
+    if (why.code == ec::not_found && o.topics.empty()) why.hint = "name the topics of its jobs with --from";
+    return fail_for_queue(term, why);
+  }
+  if (o.url) {
+    const jobs::url_endpoint to{o.name, std::bind_front(make_plain_poster, *o.url),
+                                program::repeated_rows_flag};
+    jobs::url_runner runner{term, *cluster, *worker, to, o.limits, schemas->decoding};
+    return run_jobs(term, o, *cluster, *worker, runner, *before);
+  }
+  const auto relay = o.keeps_stderr ? error_relay::create() : std::unique_ptr<error_relay>{};
+  if (!relay) return term.fail(relay.error());
+  job_runner runner{
+      term,     *worker,           *processes,  {o.name, term.env(), o.program}, o.program.front(),
+      o.limits, schemas->decoding, relay->get()};
+  return run_jobs(term, o, *cluster, *worker, runner, *before);
 }
 
 } // namespace
 
 void add_queue_work(program::command queue, program::invocation& inv) {
-  auto app = queue.add_subcommand("work", "Run a program once for each job; creates a missing queue");
+  auto app = queue.add_subcommand(
+      "work", "Run a program once for each job, or post it to a URL; creates a missing queue");
   auto o = std::make_shared<queue_work_options>();
   app.footer(queue_work_help);
   add_queue_name(app, o->name);
-  app.add_words("PROGRAM", o->program, "The program and its arguments, after --").required();
+  app.add_words("PROGRAM", o->program, "The program and its arguments, after --");
+  app.add_text("--url", o->url,
+               "Post each job there instead: 2xx accepts it, 422 rejects it, and others release it");
   add_queue_topics(app, o->topics, "TOPIC[,TOPIC]... of the jobs (those that the queue has)");
   app.add_parsed(
       "-j,--jobs", o->limits.parallel,
       [](const std::string& text) { return program::parse_integer(text, 1, 10'000, "a number of jobs"); },
-      "Run up to this many jobs at a time (1)");
+      "Run up to this many jobs at a time (1; with --url 16)");
   app.add_parsed("--timeout", o->limits.timeout, parse_job_timeout,
-                 "End and release a job that runs longer (no limit)");
+                 "End and release a job that runs longer (no limit; with --url 10m)");
   app.add_flag("--keep-stderr", o->keeps_stderr,
                "Store the end of a dead job's error output in its dead letter");
   app.add_flag("-e,--until-empty", o->until_empty, "Stop once no record is unfinished or unread");
@@ -157,7 +197,10 @@ void add_queue_work(program::command queue, program::invocation& inv) {
   schemas::add_decode_option(app, o->schemas.decode);
   schemas::add_registry_options(app, o->schemas.registry);
   program::add_connection(app, o->connection);
-  app.callback([&inv, o] { inv.run = [&term = inv.term, o] { return work_on_queue(term, *o); }; });
+  app.callback([&inv, o, app] {
+    if (o->url && !app.given("--jobs")) o->limits.parallel = jobs::usual_concurrency;
+    inv.run = [&term = inv.term, o] { return work_on_queue(term, *o); };
+  });
 }
 
 } // namespace pessoa::cli

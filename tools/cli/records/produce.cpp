@@ -526,13 +526,14 @@ int produce(program::console& term, produce_options& o) {
   if (!committed)
     return conclude(term, o, s, committed.error(),
                     committed.error().in_doubt() ? program::exit_unhealthy : program::exit_failed);
-  if ((signals.signal() == SIGTERM || o.condition.is_given() || reads_only_files(term, o))
-      && !run.read_to_the_end())
-    return conclude(
-        term, o, s,
-        client::error{ec::shutting_down, fmt::format("ended by {} before the input was read",
-                                                     signals.signal() == SIGTERM ? "SIGTERM" : "a signal")},
-        program::exit_failed);
+  const bool has_file =
+      std::ranges::any_of(o.files, [&](const auto& each) { return size_of_file(term, each).has_value(); });
+  if ((signals.signal() == SIGTERM || o.condition.is_given() || has_file) && !run.read_to_the_end()) {
+    client::error why{ec::shutting_down, fmt::format("ended by {} before the input was read",
+                                                     signals.signal() == SIGTERM ? "SIGTERM" : "a signal")};
+    why.hint = "run the command again, without the records that are written";
+    return conclude(term, o, s, why, program::exit_failed);
+  }
   if (run.read_to_the_end() && run.skipped() < o.skip)
     term.warn(
         fmt::format("--skip {} leaves nothing to write: the input has {} records", o.skip, run.skipped()));

@@ -143,7 +143,7 @@ void add_own_rights(const sql::statement& statement, const std::string& applicat
   into.add_own(resource_kind::transactional_id, view_state + ".0");
 }
 
-int print_rights(const sql::statement& statement, const sql_options& o, program::console& term) {
+result<program::needed_rights> find_rights(const sql::statement& statement, const sql_options& o) {
   program::needed_rights rights;
   auto names = sql::topics_of(statement); // checked, because a quoted one could end with *
   for (const auto& topic : names)
@@ -156,9 +156,14 @@ int print_rights(const sql::statement& statement, const sql_options& o, program:
     rights.add_input(*statement.target); // a view compares it with its results
   }
   for (const auto& name : names)
-    if (const auto valid = check_topic_name(name); !valid)
-      return term.usage(valid.error().message, program_name);
-  term.write(rights.text());
+    PESSOA_CHECK(check_topic_name(name));
+  return rights;
+}
+
+int print_rights(const sql::statement& statement, const sql_options& o, program::console& term) {
+  const auto rights = find_rights(statement, o);
+  if (!rights) return term.usage(rights.error().message, program_name);
+  term.write(rights->text());
   return program::exit_ok;
 }
 
@@ -213,7 +218,7 @@ int run_statement(program::console& term, const sql_options& o, program::command
   std::optional<program::interrupts> signals; // from the first outage on
   setup.on_registry_outage = [&](const client::error& why) {
     if (!signals) {
-      signals.emplace();
+      signals.emplace(term.stop_token());
       term.warn("waiting for the registry: " + client::to_string(why));
     }
     return signals->wait_for(registry_retry_interval);
@@ -231,7 +236,9 @@ int run_statement(program::console& term, const sql_options& o, program::command
         is_new_refusal ? query.error() : report_failed_start(*cluster, target, continuous, query.error());
     return has_valid_text ? program::fail_at_runtime(term, why) : program::fail(term, why);
   }
-  const auto schemas = schemas::open_encoding(*decoding, o.schemas, target.value_or(""));
+  // A trial registers no schema.
+  const auto schemas = schemas::open_encoding(
+      *decoding, continuous.is_trial ? schemas::schema_flags{} : o.schemas, target.value_or(""));
   if (!schemas)
     return program::fail(term, report_failed_start(*cluster, target, continuous, schemas.error()));
   for (const auto& encoder : {schemas->encoders.keys, schemas->encoders.values})
@@ -247,33 +254,77 @@ int run_statement(program::console& term, const sql_options& o, program::command
                              : run_select(*cluster, *query, o, term);
 }
 
+void add_sql_flags(program::command root, sql_options& o) {
+  o.continuous.worker.settings.memory_bytes = memory_bytes_default;
+  root.add_text("STATEMENT", o.statement, "SELECT, or INSERT INTO ... SELECT (standard input)");
+  root.add_text("--file", o.file, "Read the statement from this file");
+  root.add_parsed("--output", o.output, parse_result_format,
+                  "How a SELECT prints: table (default), jsonl or csv");
+  root.add_flag("--exact-cells", o.has_exact_cells,
+                "In CSV, put no apostrophe before text that a spreadsheet would take for a formula");
+  root.add_parsed("--time-zone", o.zone, types::time_zone::find,
+                  "Of times without a zone, of dates and of windows of days, such as Europe/Lisbon (UTC)");
+  root.add_flag("--follow", o.follows, "Run a SELECT continuously, and print what an INSERT would write");
+  root.add_parsed("--grace", o.continuous.grace, program::parse_duration,
+                  "How long continuous windows and joins wait for records that are out of order");
+  root.add_flag("--drop-unmatched", o.continuous.drops_unmatched,
+                "A stream's record that finds no row in a joined table does not become a dead letter");
+  root.add_parsed("--earlier-results", o.continuous.on_earlier_results, parse_earlier_results,
+                  "What a new aggregate of a stream does with the rows in its output: delete or keep");
+  root.add_text("--name", o.continuous.name, "The application id of an INSERT (sql-TOPIC)");
+  root.add_flag("--rights", o.prints_rights,
+                "Print the rights that the statement needs on a secured cluster, and run nothing");
+  schemas::add_decode_option(root, o.schemas.decode);
+  schemas::add_encode_options(root, o.schemas.encode);
+  schemas::add_registry_options(root, o.schemas.registry);
+  add_worker_flags(root, o.continuous.worker, "For tables, and for the state of a SELECT (256MiB)");
+}
+
+// Arguments that do not come from the command line.
+struct parsed_arguments {
+  sql_options options;
+  program::command_tree tree{program_name, ""};
+
+  result<void> parse(const std::vector<std::string>& arguments) {
+    add_sql_flags(tree.root(), options);
+    const auto line = tree.parse(arguments);
+    if (line.what == program::parsed_line::outcome::chosen) return {};
+    return error{ec::invalid_argument, line.text};
+  }
+};
+
 } // namespace
+
+result<void> check_query_flag(const std::string& flag) { return parsed_arguments{}.parse({flag}); }
+
+client::result<query_outline> outline_query(const std::vector<std::string>& arguments) {
+  parsed_arguments given;
+  PESSOA_CHECK(given.parse(arguments));
+  const auto& o = given.options;
+  PESSOA_TRY(const auto parsed, sql::parse_statement(o.statement.value_or(""), o.zone));
+  if (!parsed.target)
+    return sql::query_failure{ec::invalid_argument, "it writes no topic", "begin it with INSERT INTO"}.why;
+  if (auto why = find_contradiction(o, given.tree.root(), true))
+    return error{ec::invalid_argument, std::move(*why)};
+  PESSOA_TRY(auto rights, find_rights(parsed, o));
+  return query_outline{application_of(o.continuous, *parsed.target), *parsed.target, sql::topics_of(parsed),
+                       std::move(rights)};
+}
+
+int run_query(const std::vector<std::string>& arguments, const query_host& host, program::console& term) {
+  parsed_arguments given;
+  given.parse(arguments).value();
+  auto& continuous = given.options.continuous;
+  continuous.worker.connection = host.connection;
+  continuous.worker.client_settings = host.client_settings;
+  continuous.worker.report = host.report;
+  continuous.is_trial = host.is_trial;
+  return run_statement(term, given.options, given.tree.root());
+}
 
 void add_sql(program::command root, program::invocation& inv) {
   auto o = std::make_shared<sql_options>();
-  o->continuous.worker.settings.memory_bytes = memory_bytes_default;
-  root.add_text("STATEMENT", o->statement, "SELECT, or INSERT INTO ... SELECT (standard input)");
-  root.add_text("--file", o->file, "Read the statement from this file");
-  root.add_parsed("--output", o->output, parse_result_format,
-                  "How a SELECT prints: table (default), jsonl or csv");
-  root.add_flag("--exact-cells", o->has_exact_cells,
-                "In CSV, put no apostrophe before text that a spreadsheet would take for a formula");
-  root.add_parsed("--time-zone", o->zone, types::time_zone::find,
-                  "Of times without a zone, of dates and of windows of days, such as Europe/Lisbon (UTC)");
-  root.add_flag("--follow", o->follows, "Run a SELECT continuously, and print what an INSERT would write");
-  root.add_parsed("--grace", o->continuous.grace, program::parse_duration,
-                  "How long continuous windows and joins wait for records that are out of order");
-  root.add_flag("--drop-unmatched", o->continuous.drops_unmatched,
-                "A stream's record that finds no row in a joined table does not become a dead letter");
-  root.add_parsed("--earlier-results", o->continuous.on_earlier_results, parse_earlier_results,
-                  "What a new aggregate of a stream does with the rows in its output: delete or keep");
-  root.add_text("--name", o->continuous.name, "The application id of an INSERT (sql-TOPIC)");
-  root.add_flag("--rights", o->prints_rights,
-                "Print the rights that the statement needs on a secured cluster, and run nothing");
-  schemas::add_decode_option(root, o->schemas.decode);
-  schemas::add_encode_options(root, o->schemas.encode);
-  schemas::add_registry_options(root, o->schemas.registry);
-  add_worker_flags(root, o->continuous.worker, "For tables, and for the state of a SELECT (256MiB)");
+  add_sql_flags(root, *o);
   root.footer(
       "The dialect is a subset of PostgreSQL's, and JSON members are columns. A compacted topic is a table "
       "of its\n"

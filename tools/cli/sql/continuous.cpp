@@ -340,7 +340,7 @@ client::result<void> run_with_current_plans(const client::cluster& cluster, quer
                                             const std::optional<std::string>& target,
                                             continuous_options options, const query_planner& plan_again,
                                             program::console& term) {
-  const program::interrupts signals;
+  const program::interrupts signals{term.stop_token()};
   for (;;) {
     const auto began = steady_clock::now();
     bool has_first_record = false;
@@ -430,7 +430,7 @@ std::optional<sql::field_samples> recall_samples(const continuous_options& optio
 
 client::error report_failed_start(const client::cluster& cluster, const std::optional<std::string>& target,
                                   const continuous_options& options, client::error why) {
-  if (target && !options.is_new())
+  if (target && !options.is_new() && !options.is_trial)
     streams::report_start_failure(cluster, application_of(options, *target), options.worker.settings, why);
   return why;
 }
@@ -454,6 +454,7 @@ int run_continuous(const client::cluster& cluster, const query::planned_query& q
                       "pessoa sql");
   for (const auto& each : query.plan->warnings)
     term.warn(each);
+  if (options.is_trial) return program::exit_ok;
   if (target)
     if (const auto prepared = prepare_state(cluster, *query.plan, *target, options, term); !prepared)
       return program::fail_at_runtime(term, report_failed_start(cluster, target, options, prepared.error()));

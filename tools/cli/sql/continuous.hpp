@@ -19,6 +19,7 @@ struct continuous_options {
   earlier_results on_earlier_results = earlier_results::refuse;
   schemas::encode_options encoding = {};
   streams::topology_record earlier = {}; // of its last run
+  bool is_trial = false;                 // it is planned and checked, and changes nothing
 
   // It has never run, or was reset.
   [[nodiscard]] bool is_new() const { return earlier.stages.empty(); }

@@ -8,7 +8,6 @@
 #include "schema/topic_config.hpp"
 #include "services/connect/command/call_thread.hpp"
 #include "services/connect/runtime/worker.hpp"
-#include "services/program/metrics_page.hpp"
 #include "services/program/values.hpp"
 #include "services/query/statement_record.hpp"
 #include "services/query/stream_schemas.hpp"
@@ -156,9 +155,10 @@ streams::metrics as_stream_metrics(connect::metrics of) {
 
 // `has_joined` is set.
 client::result<void> work(const client::cluster& cluster, const connect::worker_options& options,
-                          program::metrics_page* page, bool& has_joined) {
+                          const program::metrics_output& report, const std::stop_token& of_part,
+                          bool& has_joined) {
   const auto& core = cluster.internals()->core;
-  const program::interrupts signals;
+  const program::interrupts signals{of_part};
   connect::call_thread calls;
   connect::worker running{core, calls, options};
   const program::end_watch watch{signals, -1, running.waker()};
@@ -166,11 +166,11 @@ client::result<void> work(const client::cluster& cluster, const connect::worker_
   bool is_stopping = false;
   for (auto report_at = core->now(); !(ended = running.step()); running.wait()) {
     if (signals.raised() && !std::exchange(is_stopping, true)) running.stop();
-    if (page == nullptr || core->now() < report_at) continue;
+    if (!report || core->now() < report_at) continue;
     report_at = core->now() + std::chrono::seconds{1};
     const auto now = running.current_metrics();
-    page->update(to_prometheus(as_stream_metrics(now), options.of->name),
-                 now.blocked_tasks + now.retrying_tasks > 0 ? "the view is stalled" : "");
+    report(to_prometheus(as_stream_metrics(now), options.of->name),
+           now.blocked_tasks + now.retrying_tasks > 0 ? "the view is stalled" : "");
   }
   has_joined = running.has_joined();
   if (const auto counts = running.current_metrics().records; *ended)
@@ -212,18 +212,14 @@ int run_stored_view(const client::cluster& cluster, const query::planned_query& 
   const auto bytes_max = check_output(cluster, target, joined(query_owner_prefix, name), options.earlier);
   if (!bytes_max)
     return program::fail_at_runtime(term, report_failed_start(cluster, target, options, bytes_max.error()));
+  if (options.is_trial) return program::exit_ok;
   const auto disk = persistence::make_posix_storage_env();
   const auto directory = open_state_directory(*disk, settings, name, term);
   if (!directory)
     return program::fail_at_runtime(term,
                                     streams::with_remedy_for(remedy_wording::sql, directory.error(), name));
-  std::unique_ptr<program::metrics_page> page;
-  if (options.worker.metrics_address) {
-    auto started = program::metrics_page::start(*options.worker.metrics_address);
-    if (!started) return term.fail(started.error());
-    page = std::move(*started);
-    term.say("metrics at http://" + page->address() + "/metrics");
-  }
+  const auto report = open_metrics(options.worker, term);
+  if (!report) return term.fail(report.error());
   program::announce(term, cluster);
   const auto mutex = std::make_shared<std::mutex>();
   const auto log = [&term, mutex](const std::string& line) {
@@ -252,7 +248,7 @@ int run_stored_view(const client::cluster& cluster, const query::planned_query& 
                            .log = log,
                            .memory_bytes = writer_memory_bytes,
                            .commit_interval = options.step_interval},
-                          page.get(), has_joined);
+                          *report, term.stop_token(), has_joined);
   if (ended) driver->save();
   if (!ended && !has_joined) report_failed_start(cluster, target, options, ended.error());
   return ended ? program::exit_ok : program::fail_at_runtime(term, ended.error());

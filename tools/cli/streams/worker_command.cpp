@@ -61,23 +61,27 @@ client::result<client::cluster> connect(const worker_flags& flags, program::cons
   return client::cluster::connect(settings);
 }
 
+result<program::metrics_output> open_metrics(const worker_flags& flags, program::console& term) {
+  if (!flags.metrics_address) return flags.report;
+  PESSOA_TRY(const std::shared_ptr<program::metrics_page> page,
+             program::metrics_page::start(*flags.metrics_address));
+  term.say("metrics at http://" + page->address() + "/metrics");
+  return program::metrics_output{std::bind_front(&program::metrics_page::update, page)};
+}
+
 client::result<void> run_worker(const streams::topology& app, const client::cluster& cluster,
                                 const worker_flags& flags, program::console& term,
                                 const program::interrupts& signals, std::stop_source stop) {
-  std::unique_ptr<program::metrics_page> page;
-  if (flags.metrics_address) {
-    PESSOA_TRY(page, program::metrics_page::start(*flags.metrics_address));
-    term.say("metrics at http://" + page->address() + "/metrics");
-  }
+  PESSOA_TRY(const auto report, open_metrics(flags, term));
   streams::metrics last;
   auto settings = flags.settings;
   settings.log = [&term](const std::string& line) { term.log(line); };
   settings.on_metrics = [&](const streams::metrics& now) {
     last = now;
     if (flags.settings.on_metrics) flags.settings.on_metrics(now);
-    if (page)
-      page->update(to_prometheus(now, app.internals().application),
-                   now.running_tasks < now.tasks ? "tasks are restoring their state" : "");
+    if (report)
+      report(to_prometheus(now, app.internals().application),
+             now.running_tasks < now.tasks ? "tasks are restoring their state" : "");
   };
   const program::end_watch watch{signals, -1, [&stop] { stop.request_stop(); }};
   program::announce(term, cluster);

@@ -5,6 +5,7 @@
 #include "schema/host_port.hpp"
 #include "services/program/connection.hpp"
 #include "services/program/interrupt.hpp"
+#include "services/program/metrics_output.hpp"
 
 namespace pessoa::cli {
 
@@ -13,6 +14,7 @@ struct worker_flags {
   streams::settings settings;
   std::map<std::string, std::string> client_settings;
   std::optional<host_port> metrics_address;
+  program::metrics_output report; // of a part of `pessoa run`; else empty
 };
 
 // `about_memory` is the help of --memory.
@@ -20,6 +22,9 @@ void add_worker_flags(program::command app, worker_flags& flags, const char* abo
 
 // Error also: invalid_config, for --client-config.
 client::result<client::cluster> connect(const worker_flags& flags, program::console& term);
+
+// The flags' `report`, or a page at their address, which lives as long as the result. Empty without either.
+result<program::metrics_output> open_metrics(const worker_flags& flags, program::console& term);
 
 // Works until a signal comes or `stop` is requested, and prints the totals. It calls the flags' on_metrics too.
 client::result<void> run_worker(const streams::topology& app, const client::cluster& cluster,

@@ -13,7 +13,8 @@ find_earlier_runs(const client::cluster& cluster, const std::string& application
     if (recorded) return recorded;
     const auto& why = recorded.error();
     if (why.code == ec::not_found) return streams::topology_record{};
-    if (why.code != ec::timed_out && why.code != ec::disconnected && !why.retriable()) return recorded;
+    const bool may_pass = why.code == ec::timed_out || why.code == ec::disconnected || why.retriable();
+    if (!may_pass || term.stop_token().stop_requested()) return recorded;
     if (!std::exchange(has_said, true)) term.say("waiting: " + client::to_string(why));
   }
 }

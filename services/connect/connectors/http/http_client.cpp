@@ -57,10 +57,12 @@ result<std::string> http_client::reveal(const secret& hidden) {
 }
 
 result<http_response> http_client::send(const http_request& request) {
+  has_sent_ = false;
   for (const auto& [name, value] : request.headers)
     PESSOA_CHECK(check_header(name, value));
   if (!request.user.empty()) revealed_.insert(to_base64(request.user + ':' + request.password));
   auto answer = transport_.send(request);
+  has_sent_ = transport_.has_sent();
   if (!answer) return with_remedy(answer.error());
   return std::move(*answer);
 }
@@ -83,6 +85,27 @@ error http_client::failure(const std::string& what, const http_response& answer,
                  answer.is_redirect() ? "redirects are not followed: give the final address as url"
                  : answer.status == 401 || answer.status == 403 ? "check the credentials, and their rights"
                                                                 : remedy);
+}
+
+http_address::http_address(settings& given) : url_(given.text_or_secret("url")) {
+  given.require("url");
+  if (const auto url = url_ && url_->is_literal() ? url_->reveal() : unavailable(""))
+    if (const auto valid = check_url(*url); !valid) given.refuse("url", valid.error().message);
+}
+
+result<std::string> http_address::reveal(http_client& client) const {
+  PESSOA_TRY(auto url, url_ ? client.reveal(*url_) : unavailable("there is no url"));
+  if (const auto valid = check_url(url); !valid)
+    return blocked("url " + valid.error().message, "correct the secret");
+  return url;
+}
+
+void check_endpoint(http_client& client, const http_address& address, const http_login& login,
+                    check_report& report) {
+  login.check(client, report);
+  if (const auto url = address.reveal(client);
+      add_problem(report, url) && add_problem(report, client.reach(*url)))
+    add_note(report, "the server can be reached; no request was sent, so path and credentials are untested");
 }
 
 // -- logging in ---

@@ -27,6 +27,9 @@ public:
   // Connects, with TLS if the URL says so, and sends nothing.
   result<void> reach(const std::string& url);
 
+  // See http_transport::has_sent().
+  [[nodiscard]] bool has_sent() const { return has_sent_; }
+
   // "HTTP 403: the beginning of its body"
   [[nodiscard]] std::string describe(const http_response& answer) const { return answer.summary(revealed_); }
   // Unavailable if the status may pass, else blocked.
@@ -38,6 +41,17 @@ private:
 
   http_transport transport_;
   std::set<std::string> revealed_;
+  bool has_sent_ = false;
+};
+
+// The setting `url`, which may be a secret.
+class http_address {
+public:
+  explicit http_address(settings& given);
+  result<std::string> reveal(http_client& client) const;
+
+private:
+  std::optional<secret> url_;
 };
 
 // The settings user, password, token and headers.
@@ -53,5 +67,9 @@ private:
   std::optional<secret> password_, token_;
   std::vector<std::pair<std::string, secret>> headers_;
 };
+
+// Sends no request.
+void check_endpoint(http_client& client, const http_address& address, const http_login& login,
+                    check_report& report);
 
 } // namespace pessoa::connect

@@ -34,10 +34,7 @@ const char* remedy_for(long status) {
 class http_sink final : public sink, public repeating_sink {
 public:
   explicit http_sink(settings& given)
-      : client_(given), login_(given), url_(given.text_or_secret("url")), batches_(given.flag("batch")) {
-    given.require("url");
-    if (const auto url = url_ && url_->is_literal() ? url_->reveal() : unavailable(""))
-      if (const auto valid = check_url(*url); !valid) given.refuse("url", valid.error().message);
+      : client_(given), login_(given), url_(given), batches_(given.flag("batch")) {
     if (!batches_ && given.has("format")) given.refuse("format", "needs batch = true");
     format_ = read_line_format(given);
   }
@@ -54,10 +51,7 @@ public:
 
   check_report check_all(const check_context& /*context*/) override {
     check_report report;
-    login_.check(client_, report);
-    if (const auto url = reveal_url(); add_problem(report, url) && add_problem(report, client_.reach(*url)))
-      add_note(report,
-               "the server can be reached; no request was sent, so path and credentials are untested");
+    check_endpoint(client_, url_, login_, report);
     return report;
   }
 
@@ -100,15 +94,8 @@ private:
     clock::time_point may_be_in_flight_until = {};
   };
 
-  result<std::string> reveal_url() {
-    PESSOA_TRY(auto url, url_ ? client_.reveal(*url_) : unavailable("there is no url"));
-    if (const auto valid = check_url(url); !valid)
-      return blocked("url " + valid.error().message, "correct the secret");
-    return url;
-  }
-
   result<http_request> make_request(const char* content_type) {
-    PESSOA_TRY(const auto url, reveal_url());
+    PESSOA_TRY(const auto url, url_.reveal(client_));
     http_request request{"POST", url, {{"Content-Type", content_type}}};
     PESSOA_CHECK(login_.add_to(request, client_));
     return request;
@@ -173,7 +160,7 @@ private:
 
   http_client client_;
   http_login login_;
-  std::optional<secret> url_;
+  http_address url_;
   bool batches_;
   line_format format_ = line_format::json;
   std::map<std::string, partition_progress> progress_;

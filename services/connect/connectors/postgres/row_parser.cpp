@@ -13,7 +13,7 @@
 #include "services/types/time_text.hpp"
 
 #include <algorithm>
-#include <unordered_set>
+#include <unordered_map>
 
 namespace pessoa::connect {
 
@@ -306,19 +306,30 @@ result<void> row_parser::parse(const client::received& record) {
 
 // -- groups ---
 
-void row_parser::append_row(const client::received& record, row_group& to) {
-  for (const auto field : to.fields) {
+// `row` may be the one behind the last.
+void row_parser::put_row(const client::received& record, size_t row, row_group& into) {
+  auto place = row * into.fields.size();
+  into.cells.resize(std::max(into.cells.size(), place + into.fields.size()));
+  for (const auto field : into.fields) {
     const auto cell = values_[field] == "null" && !is_json_null(table_, field, record) ? std::string_view{}
                                                                                        : values_[field];
-    to.cells.push_back(cell);
-    if (rules_.refuses_rounding && !is_surely_exact(table_.columns[field], cell)) to.doubtful.insert(field);
+    into.cells[place++] = cell;
+    if (rules_.refuses_rounding && !is_surely_exact(table_.columns[field], cell)) into.doubtful.insert(field);
   }
 }
 
+bool row_parser::has_same_key(const row_group& group, size_t row) const {
+  return std::ranges::all_of(table_.key, [&](size_t field) {
+    const auto place = static_cast<size_t>(std::ranges::find(group.fields, field) - group.fields.begin());
+    return place < group.fields.size() && group.cells[row * group.fields.size() + place] == values_[field];
+  });
+}
+
 result<std::vector<row_group>> row_parser::group(const std::vector<client::received>& records,
-                                                 std::span<const size_t> chosen, rejections& refused) {
+                                                 std::span<const size_t> chosen, rejections& refused,
+                                                 bool merges_versions) {
   std::vector<row_group> out;
-  std::unordered_set<size_t> keys; // their hashes; a collision only ends a group early
+  std::unordered_map<size_t, size_t> rows; // by the hashes of their keys; a collision only ends a group early
   for (const auto i : chosen) {
     const auto& record = records[i];
     const auto parsed = parse(record);
@@ -339,14 +350,22 @@ result<std::vector<row_group>> row_parser::group(const std::vector<client::recei
     size_t key = 0;
     for (const auto field : table_.key)
       key = key * 31 + std::hash<std::string_view>{}(values_[field]);
-    if (out.empty() || out.back().deletes == record.value.has_value() || fields_ != out.back().fields
-        || null_key_ != out.back().null_key || keys.contains(key)) {
-      out.push_back({!record.value, fields_, null_key_});
-      keys = {};
+    const bool fits = !out.empty() && out.back().deletes != record.value.has_value()
+                      && fields_ == out.back().fields && null_key_ == out.back().null_key;
+    const auto earlier = rows.find(key);
+    if (fits && earlier != rows.end() && merges_versions && has_same_key(out.back(), earlier->second)) {
+      out.back().records[earlier->second] = i;
+      put_row(record, earlier->second, out.back());
+      continue;
     }
-    if (table_.has_key()) keys.insert(key);
-    out.back().records.push_back(i);
-    append_row(record, out.back());
+    if (!fits || earlier != rows.end()) {
+      out.push_back({!record.value, fields_, null_key_});
+      rows = {};
+    }
+    auto& last = out.back();
+    if (table_.has_key()) rows[key] = last.records.size();
+    put_row(record, last.records.size(), last);
+    last.records.push_back(i);
   }
   return out;
 }

@@ -51,9 +51,11 @@ public:
   row_parser(const target_table& table, const record_knowledge& known, const row_rules& rules);
 
   // A group ends where the operation, the fields or the places of NULL in the key change, or a key repeats.
+  // With `merges_versions`, a row whose key repeats takes the place of its earlier version in the group instead.
   // Error: blocked, if the records' keys are not the table's.
   result<std::vector<row_group>> group(const std::vector<client::received>& records,
-                                       std::span<const size_t> chosen, rejections& refused);
+                                       std::span<const size_t> chosen, rejections& refused,
+                                       bool merges_versions = false);
   // Whether any record has had the column, if only as null.
   [[nodiscard]] bool was_given(size_t field) const { return was_given_[field]; }
   // Two spellings of a key are two keys of the topic, and the old one's tombstone can follow the new one's row.
@@ -71,7 +73,8 @@ private:
   [[nodiscard]] error other_key(const client::received& record, const std::string& difference) const;
   result<void> identify();
   result<void> parse(const client::received& record);
-  void append_row(const client::received& record, row_group& to);
+  void put_row(const client::received& record, size_t row, row_group& into);
+  [[nodiscard]] bool has_same_key(const row_group& group, size_t row) const;
 
   const target_table& table_;
   const record_knowledge& known_;

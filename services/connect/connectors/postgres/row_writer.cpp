@@ -7,7 +7,6 @@
 
 #include <algorithm>
 #include <numeric>
-#include <unordered_map>
 
 namespace pessoa::connect {
 
@@ -19,14 +18,6 @@ constexpr const char* undo_attempt = "ROLLBACK TO attempt; RELEASE attempt";
 constexpr size_t copied_rows_min = 32;
 // Likewise for a temporary table.
 constexpr size_t staged_rows_min = 1000;
-
-// As compaction does.
-void keep_latest(const std::vector<client::received>& records, std::vector<size_t>& chosen) {
-  std::unordered_map<std::string_view, size_t> latest;
-  for (const auto i : chosen)
-    if (records[i].key) latest[*records[i].key] = i;
-  std::erase_if(chosen, [&](size_t i) { return records[i].key && latest.at(*records[i].key) != i; });
-}
 
 // None: the fault is not known to lie in a row. Messages are translated, so the server's routine tells cases of one SQLSTATE apart.
 std::optional<refusal::cause> cause_of(const std::string& state, const std::string& routine) {
@@ -197,12 +188,12 @@ result<refusal> row_writer::store(const std::vector<client::received>& records,
   std::vector<size_t> chosen;
   for (size_t i = 0; i < records.size(); ++i)
     if (!left_out.contains(i)) chosen.push_back(i);
-  // A repeated key would end a statement. Only these features of a table can tell that its earlier versions were left out.
-  if (to_.is_table && chosen.size() >= staged_rows_min && table_.has_key() && !rules_.updates_partially
-      && !table_.has_triggers && !table_.has_rules_or_policies && !table_.constrains_across_rows)
-    keep_latest(records, chosen);
+  // Only these features of a table can tell that an earlier version of a row was left out.
+  const bool merges_versions = to_.is_table && chosen.size() >= staged_rows_min && !rules_.updates_partially
+                               && !table_.has_triggers && !table_.has_rules_or_policies
+                               && !table_.constrains_across_rows;
   rejections refused;
-  PESSOA_TRY(const auto statements, parser_.group(records, chosen, refused));
+  PESSOA_TRY(const auto statements, parser_.group(records, chosen, refused, merges_versions));
   for (size_t field = 0; field < table_.columns.size(); ++field)
     if (parser_.was_given(field)) to_.columns.note_given(table_.columns[field].name);
   if (refused.empty() && !statements.empty()) {

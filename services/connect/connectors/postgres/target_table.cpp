@@ -26,10 +26,10 @@ std::string target_query() {
     row_security_active(c.oid) AND NOT (SELECT coalesce(bool_or(polcmd IN ('*', 'a')) AND (k.indrelid IS NULL OR bool_or(polcmd IN ('*', 'r'))), false)
                                         FROM )",
                 own_policies, R"( AND polpermissive),
-    NOT k.indimmediate, EXISTS (SELECT FROM pg_trigger WHERE tgrelid = c.oid AND NOT tgisinternal),
+    NOT k.indimmediate, EXISTS (SELECT FROM pg_trigger WHERE tgrelid = ANY(tree.oids) AND NOT tgisinternal),
     c.relkind = 'r' AND EXISTS (SELECT FROM pg_inherits WHERE inhparent = c.oid),
-    EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indisunique AND NOT indisprimary)
-      OR EXISTS (SELECT FROM pg_constraint WHERE c.oid IN (conrelid, confrelid) AND contype IN ('f', 'x')),
+    EXISTS (SELECT FROM pg_index WHERE indrelid = ANY(tree.oids) AND indisunique AND NOT indisprimary)
+      OR EXISTS (SELECT FROM pg_constraint WHERE ARRAY[conrelid, confrelid] && tree.oids AND contype IN ('f', 'x')),
     c.relhasrules OR row_security_active(c.oid),
     EXISTS (SELECT FROM pg_replication_slots WHERE database = current_database()),
     has_database_privilege(current_database(), 'TEMPORARY'),
@@ -42,7 +42,8 @@ std::string target_query() {
                         current_schema()::text, 'public')::name AS schema) AS wanted
   LEFT JOIN pg_namespace n ON n.nspname = wanted.schema
   LEFT JOIN pg_class c ON c.relnamespace = n.oid AND c.relname = $2::text::name
-  LEFT JOIN pg_index k ON k.indrelid = c.oid AND k.indisprimary)");
+  LEFT JOIN pg_index k ON k.indrelid = c.oid AND k.indisprimary
+  CROSS JOIN LATERAL (SELECT c.oid || ARRAY(SELECT relid::oid FROM pg_partition_tree(c.oid)) AS oids) AS tree)");
 }
 
 constexpr const char* target_columns_query = R"(
