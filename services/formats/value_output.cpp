@@ -23,6 +23,10 @@ result<std::string_view> object_in(std::string_view value) {
   return error{ec::invalid_record, "the value " + pessoa::quoted(value, 40) + " is not a JSON object"};
 }
 
+std::optional<std::string> cell_of(std::string_view json) {
+  return json == "null" ? std::nullopt : std::optional{json_text(json)};
+}
+
 // Of members with the same name the last one counts, as in most parsers. A name with dots comes before a path.
 std::optional<std::string_view> find_field(const std::vector<json_member>& members, std::string_view path) {
   auto named = [&](std::string_view name) -> std::optional<std::string_view> {
@@ -101,11 +105,7 @@ result<std::vector<json_member>> csv_writer::fields_of(const record_view& record
   if (!record.value || std::ranges::count(columns_, '\0', &csv_column::verb) == 0)
     return std::vector<json_member>{};
   PESSOA_TRY(const auto object, object_in(as_text(*record.value)));
-  auto members = json_members(object);
-  for (const auto& member : members)
-    if (!is_chosen_ && !seen_.contains(member.name))
-      return error{ec::invalid_record, "the field " + pessoa::quoted(member.name) + " is not in the header"};
-  return members;
+  return json_members(object);
 }
 
 std::optional<std::string> csv_writer::field_text(const std::vector<json_member>& fields,
@@ -120,8 +120,7 @@ std::optional<std::string> csv_writer::field_text(const std::vector<json_member>
       found = fields[*alike].text;
   }
   if (found && is_chosen_) seen_.insert(name);
-  if (!found || *found == "null") return std::nullopt;
-  return json_text(*found);
+  return found ? cell_of(*found) : std::nullopt;
 }
 
 std::optional<std::string> csv_writer::part_text(const placed_record& placed, char verb) const {
@@ -134,9 +133,18 @@ std::optional<std::string> csv_writer::part_text(const placed_record& placed, ch
 result<void> csv_writer::append_row(std::string& out, const placed_record& placed) {
   PESSOA_ASSERT(has_header_, placed.at.value());
   PESSOA_TRY(const auto fields, fields_of(*placed.record));
+  // Most records have just the fields of the header, in its order.
+  const bool is_as_header =
+      !is_chosen_ && std::ranges::equal(fields, columns_, {}, &json_member::name, &csv_column::name);
+  for (const auto& field : fields)
+    if (!is_as_header && !is_chosen_ && !seen_.contains(field.name))
+      return error{ec::invalid_record, "the field " + pessoa::quoted(field.name) + " is not in the header"};
   const auto begin = out.size();
+  auto next = fields.begin();
   for (const auto& column : columns_) {
-    auto text = column.verb == 0 ? field_text(fields, column.name) : part_text(placed, column.verb);
+    auto text = is_as_header       ? cell_of(next++->text)
+                : column.verb == 0 ? field_text(fields, column.name)
+                                   : part_text(placed, column.verb);
     if (!text) text = null_text_;
     // Readers skip a row that has only commas.
     const bool ends_empty_row = &column == &columns_.back() && out.size() - begin + 1 == columns_.size();

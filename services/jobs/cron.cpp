@@ -52,9 +52,9 @@ result<int> parse_value(std::string_view text, const field_rule& rule) {
 result<void> add_range(std::string_view text, const field_rule& rule, std::bitset<64>& to) {
   const auto slash = text.find('/');
   const bool has_step = slash != std::string_view::npos;
-  const auto step = has_step ? parse_whole(text.substr(slash + 1), 1, rule.last) : 1;
+  const auto step = has_step ? parse_whole(text.substr(slash + 1), 1, rule.last + 1) : 1;
   if (!step)
-    return invalid(joined("the step in ", pessoa::quoted(text), " must be 1 to ", rule.last,
+    return invalid(joined("the step in ", pessoa::quoted(text), " must be 1 to ", rule.last + 1,
                           ", since it counts within its field"));
   const auto range = text.substr(0, slash);
   int first = rule.first, last = rule.last;
@@ -108,11 +108,18 @@ result<cron_line> cron_line::parse(std::string_view text) {
   PESSOA_TRY(out.days_, parse_field(fields[3], day_rule));
   PESSOA_TRY(out.months_, parse_field(fields[4], month_rule));
   PESSOA_TRY(out.weekdays_, parse_field(fields[5], weekday_rule));
-  if (out.weekdays_[7]) out.weekdays_.set(0);
+  if (out.weekdays_[7]) out.weekdays_.set(0).reset(7);
   out.takes_either_day_ = !fields[3].starts_with('*') && !fields[5].starts_with('*');
   if (std::ranges::none_of(std::views::iota(int64_t{0}, calendar_cycle_days),
                            [&](int64_t day) { return out.has_day(day); }))
     return invalid("none of its months has such a day");
+  return out;
+}
+
+std::string cron_line::canonical_text() const {
+  std::string out = takes_either_day_ ? "or" : "and";
+  for (const auto& each : {seconds_, minutes_, hours_, days_, months_, weekdays_})
+    out += joined(' ', each.to_ullong());
   return out;
 }
 

@@ -20,6 +20,9 @@ public:
   // for all hours goes by the real time instead.
   [[nodiscard]] std::vector<int64_t> times_after(int64_t after, const types::time_zone& zone) const;
 
+  // The same for all spellings of a line.
+  [[nodiscard]] std::string canonical_text() const;
+
 private:
   using field = std::bitset<64>;
 

@@ -129,7 +129,7 @@ void url_runner::finish(const job& done, const post_result& outcome) {
   if (fate == job_fate::refused || fate == job_fate::unreachable) {
     const auto stands_back_until = pace_.note_refusal(now, retry_after());
     if (std::exchange(trouble_, outcome.text).empty())
-      term_.warn("the endpoint takes no jobs, so they wait: " + trouble_);
+      term_.warn(joined("the endpoint takes no jobs, so they wait: ", trouble_, "; at ", name_of_job(done)));
     // Another worker may reach its endpoint.
     if (fate == job_fate::unreachable) return done.give_back();
     held_.emplace(stands_back_until, held_job{done, std::nullopt});

@@ -1,5 +1,6 @@
 """The life of the parts of one file: its checks, their waits and failures, and SIGHUP."""
 import json
+import re
 import unittest
 from pathlib import Path
 
@@ -41,6 +42,10 @@ class Mistakes(RunWorld):
         self.ok("apply", str(file), env={"PESSOA_BOOTSTRAP": "127.0.0.1:1"})
         self.ok("topic", "describe", "a")
 
+    def test_the_file_of_the_manual_is_right(self):
+        page = (Path(__file__).parents[2] / "docs/reference/run.md").read_text(encoding="utf-8")
+        self.ok("run", "--dry-run", "/dev/stdin", stdin=re.search(r"(?s)```toml\n(.*?)```", page)[1].encode())
+
     def test_connect_leaves_out_no_part_silently(self):
         file = self.config({"sink.out": {"type": "file", "topics": ["b"], "directory": "out"}, **copy("a", "b")})
         for verb in "run", "check", "rights":
@@ -76,6 +81,14 @@ class Life(RunWorld):
         self.assertEqual({line["level"] for line in lines}, {"info"}, lines)
         self.assertEqual({line.get("part") for line in lines}, {None, "query.b", "query.c"})
         self.assertRegex(lines[0]["time"], r"^\d{4}-\d\d-\d\dT[\d:.]+Z$")
+
+    def test_sighup_ends_the_wait_for_a_topic_that_is_no_longer_declared(self):
+        self.produce("a", [{"n": 1}])
+        file = self.config({"topics.b": {}, **copy("a", "b")})
+        process = self.run_file(file)
+        self.await_line(process, "waiting for topic b")
+        self.reload(process, file, copy("a", "b"))
+        self.await_values("b", ['{"n":1}'])
 
     def test_a_part_that_fails_stops_no_other_and_starts_again(self):
         self.produce("a", [{"n": 1}])

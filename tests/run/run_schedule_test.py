@@ -47,7 +47,7 @@ class Schedule(RunWorld):
         self.catch_up(schedule(daily))
         self.assertEqual(self.times(), [last])
         self.set_position(last - 3 * 86400)
-        self.catch_up(schedule(daily, missed="all"))
+        self.catch_up(schedule(f"00  0{hour} * * *", missed="all"))
         self.assertEqual(self.times()[1:], [last - 2 * 86400, last - 86400, last])
 
     def test_a_changed_line_has_missed_nothing_and_a_wrong_clock_blocks(self):
@@ -59,6 +59,10 @@ class Schedule(RunWorld):
         self.assertEqual(self.times(), [])
         self.set_position((hour + 100) * 3600)
         self.is_blocked(changed, "far ahead of this machine's clock")
+
+    def test_the_line_is_read_in_the_time_zone(self):
+        checked = self.ok("run", "--check", self.config(schedule("0 3 * * *", time_zone="Asia/Kolkata")))
+        self.assertRegex(checked.out.decode(), "its next time is .*T21:30:00Z")
 
     def test_a_payload_is_the_value_and_the_time_a_header(self):
         self.run_file(self.config(schedule(payload="clean up")))

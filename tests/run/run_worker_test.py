@@ -107,6 +107,39 @@ class Worker(RunWorld):
         self.assertEqual(process.stop(), 0)
         self.assertEqual(process.log().count("the endpoint takes no jobs"), 1)
 
+    def test_a_secret_url_stays_out_of_the_log(self):
+        self.serve(lambda request: (422, "cannot POST " + request.path))
+        self.produce("jobs", ["a"])
+        self.env["URL"] = self.url + "/hook/hidden-path?key=hidden-query"
+        process = self.run_file(self.config({"worker.mail": {"topics": ["jobs"], "url": {"env": "URL"}},
+                                             "worker.other": {"topics": ["jobs"], "url": {"env": "UNSET"}}}))
+        self.await_line(process, "cannot POST")
+        self.await_line(process, "worker.other: error: .*'UNSET' is not set")
+        self.assertNotIn("hidden", process.log())
+
+    def test_a_changed_worker_does_not_wait_for_the_requests_of_its_former_self(self):
+        may_answer, offsets = threading.Event(), []
+
+        def post(request):
+            offsets.append(request.headers["Pessoa-Offset"])
+            return 204 if len(offsets) > 1 or may_answer.wait(PATIENCE) else 500
+
+        self.listen(post)
+        self.addCleanup(may_answer.set)
+        self.ok("topic", "create", "jobs", "-p", "1")
+        self.produce("jobs", ["slow"])
+        settings = {"topics": ["jobs"], "url": self.url}
+        file = self.config({"worker.mail": settings})
+        process = self.run_file(file)
+        self.until(lambda: offsets, "the slow job runs")
+        self.reload(process, file, {"worker.mail": {**settings, "concurrency": 2}})
+        self.await_line(process, "stopping when the requests in flight are answered")
+        self.produce("jobs", ["quick"])
+        self.until(lambda: offsets == ["0", "1"], "the quick job runs")
+        may_answer.set()
+        self.assertEqual(process.stop(), 0)
+        self.assertEqual(process.log().count("1 accepted"), 2)
+
     def test_wrong_flags_are_refused(self):
         for pattern, flags in {"either a PROGRAM": ["--url", "http://localhost", "--", "cat"], "must be a URL": ["--url", "ftp://a"],
                                "has a login": ["--url", "http://a:b@localhost"]}.items():

@@ -2,6 +2,7 @@
 
 #include "schema/base/joined.hpp"
 #include "schema/base/printable.hpp"
+#include "schema/seams/process_posix.hpp"
 #include "services/connect/command/sink_pages.hpp"
 #include "services/program/interrupt.hpp"
 #include "services/program/page_types.hpp"
@@ -96,8 +97,8 @@ void reload(const run_options& o, const connector_types& types, supervisor& part
 }
 
 int run_parts(const run_options& o, const connector_types& types, const pipeline& file,
-              program::console& term) {
-  const hang_up_signal hang_up;
+              const hang_up_signal& hang_up, program::console& term) {
+  raise_descriptor_limit();
   term.set_log_format(o.log_format);
   sink_pages pages;
   if (const auto ready = pages.follow(file, o.listener, term); !ready)
@@ -142,10 +143,9 @@ bool check_part(const part& each, const client::cluster& cluster, program::conso
 int check_parts(const pipeline& file, program::console& term) {
   const auto& around = *file.around;
   connect::command_options options{around.connection};
-  for (const auto& each : file.parts) {
-    options.created_topics.insert(each.declared_topics.begin(), each.declared_topics.end());
+  options.created_topics = file.declared_topics;
+  for (const auto& each : file.parts)
     if (each.check) options.created_topics.insert(each.outputs.begin(), each.outputs.end());
-  }
   const auto cluster = connect::connect_as_configured(around.config, around.connection, term);
   const int status = connect::check_connectors(term, options, around.config);
   if (!cluster) return status;
@@ -166,6 +166,7 @@ int print_rights(const pipeline& file, program::console& term) {
 }
 
 int run_file(run_options o, const connector_types& types, program::console& term) {
+  const hang_up_signal hang_up;
   if (o.log_format == program::log_format::json) term.set_log_format(o.log_format);
   if (int{o.checks} + int{o.is_dry_run} + int{o.prints_rights} > 1)
     return term.usage("give only one of --check, --dry-run and --rights", "pessoa run");
@@ -177,7 +178,7 @@ int run_file(run_options o, const connector_types& types, program::console& term
   }
   if (o.is_dry_run) return program::exit_ok;
   if (o.prints_rights) return print_rights(*file, term);
-  return o.checks ? check_parts(*file, term) : run_parts(o, types, *file, term);
+  return o.checks ? check_parts(*file, term) : run_parts(o, types, *file, hang_up, term);
 }
 
 result<program::log_format> parse_log_format(const std::string& text) {

@@ -23,6 +23,7 @@ struct part {
   // Prints its findings, and changes nothing. `has_inputs`: all exist.
   std::function<bool(program::console&, const client::cluster&, bool has_inputs)> check = {};
   program::needed_rights rights = {};
+  bool may_overlap = false; // it can start while its former self is still stopping
   // -- set by the file ---
   std::string settings = {};                       // all that it runs by, secrets too
   std::vector<std::string> declared_topics = {};   // that it uses, and `pessoa apply` creates

@@ -11,6 +11,7 @@
 #include "tools/run/worker_part.hpp"
 
 #include <algorithm>
+#include <ranges>
 
 namespace pessoa::run {
 
@@ -69,9 +70,13 @@ bool has_topic(const std::vector<std::string>& names, const std::string& topic) 
 
 void find_awaited_topics(std::vector<part>& parts, const cli::apply::wanted_state& declared) {
   for (auto& each : parts) {
-    for (const auto& [topic, wanted] : declared.topics)
-      if (has_topic(each.inputs, topic) || has_topic(each.outputs, topic))
+    for (const auto& [topic, wanted] : declared.topics) {
+      if (std::ranges::contains(each.inputs, topic) || has_topic(each.outputs, topic))
         each.declared_topics.push_back(topic);
+      for (const auto& input : each.inputs)
+        if (input != topic && connect::matches_topic(input, topic))
+          each.writers.emplace(input, "topics." + topic);
+    }
     for (const auto& input : each.inputs)
       for (const auto& other : parts)
         if (&other != &each && has_topic(other.outputs, input)) each.writers.emplace(input, other.name);
@@ -93,6 +98,7 @@ public:
 
   pipeline finish(const cli::apply::wanted_state& declared) {
     find_awaited_topics(out_.parts, declared);
+    out_.declared_topics.insert_range(std::views::keys(declared.topics));
     return std::move(out_);
   }
 

@@ -9,6 +9,7 @@ namespace pessoa::run {
 struct pipeline {
   std::shared_ptr<const surroundings> around;
   std::vector<part> parts; // sources, sinks, queries, workers
+  std::set<std::string> declared_topics = {};
 };
 
 struct file_request {

@@ -35,9 +35,9 @@ void await_topics(const part& of, const surroundings& around, program::console& 
       say_at = steady_clock::time_point::max();
     }
   };
-  const auto file = around.config.path.empty() ? "FILE" : shell_word(around.config.path);
+  const auto apply = command_for("apply", around.config.path.empty() ? "FILE" : around.config.path);
   for (const auto& topic : of.declared_topics)
-    await(topic, "the file declares; create it with: pessoa apply " + file, 0s);
+    await(topic, "the file declares; create it with: " + apply, 0s);
   for (const auto& [topic, writer] : of.writers)
     await(topic, joined('[', writer, "] creates"), quiet_wait);
 }
@@ -62,14 +62,18 @@ void supervisor::follow(const pipeline& file) {
   for (const auto& wanted : file.parts) {
     auto& own = parts_[wanted.name];
     const bool is_running = own && !own->has_ended && !own->thread.get_stop_token().stop_requested();
-    if (is_running && own->of.settings == wanted.settings) continue;
+    const bool awaits_other_topics =
+        is_running && own->is_waiting
+        && (own->of.declared_topics != wanted.declared_topics || own->of.writers != wanted.writers);
+    if (is_running && own->of.settings == wanted.settings && !awaits_other_topics) continue;
     if (!is_first) term_.say((is_running ? "restarting [" : "starting [") + wanted.name + ']');
     if (own) own->thread.request_stop();
     auto former = std::exchange(own, std::make_unique<running>(wanted, file.around));
     own->thread =
         std::jthread{[this, &next = *own, former = std::move(former)](const std::stop_token& stop) mutable {
-          former.reset();
+          if (!next.of.may_overlap) former.reset();
           keep_running(next, stop);
+          former.reset();
           board_.remove(next.of.name);
         }};
   }
@@ -87,9 +91,10 @@ void supervisor::keep_running(running& own, const std::stop_token& stop) {
   for (auto pause = restart_pause_min;; pause = std::min(2 * pause, restart_pause_max)) {
     await_topics(own.of, *own.around, term, report);
     if (signals.raised()) return;
+    own.is_waiting = false;
     const auto began = steady_clock::now();
     own.has_failed = own.of.run(term, report) != program::exit_ok;
-    own.has_ended = true;
+    own.is_waiting = own.has_ended = true;
     if (signals.raised()) return;
     board_.note_end(name);
     // Another process has a newer statement, which a restart would replace in turn.

@@ -23,7 +23,7 @@ private:
   struct running {
     part of;
     std::shared_ptr<const surroundings> around;
-    std::atomic<bool> has_ended = false, has_failed = false;
+    std::atomic<bool> is_waiting = true, has_ended = false, has_failed = false;
     std::jthread thread = {};
   };
 
@@ -31,7 +31,7 @@ private:
 
   program::console& term_;
   metrics_board& board_;
-  // With those that the file no longer has, so that no two threads ever run under one name.
+  // With those that the file no longer has, so that a part which returns can wait for its former self.
   std::map<std::string, std::unique_ptr<running>> parts_;
 };
 

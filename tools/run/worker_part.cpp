@@ -26,6 +26,11 @@ public:
     return {std::move(*answer), true, std::move(text)};
   }
 
+  client::result<void> check_secrets() {
+    http_request unused;
+    return address(unused);
+  }
+
   bool check(program::console& term) {
     connect::check_report report;
     connect::check_endpoint(client_, url_, login_, report);
@@ -80,6 +85,7 @@ std::string describe_counts(const std::string& name, const client::job_counts& c
 
 client::result<void> work(const worker_settings& of, const surroundings& around, program::console& term,
                           const program::metrics_output& report) {
+  PESSOA_CHECK(of.make_endpoint()->check_secrets());
   PESSOA_TRY(const auto cluster, connect::connect_as_configured(around.config, around.connection, term));
   PESSOA_TRY(const auto decoding, schemas::open_decoding(of.schemas, cluster, term));
   PESSOA_TRY(auto worker, client::queue_worker::create(cluster, of.queue, of.topics));
@@ -120,7 +126,8 @@ client::result<part> read_worker(connect::settings& given,
   of.schemas.decode = {decodes, decodes};
   const endpoint checked{given};
   PESSOA_CHECK(given.verdict());
-  part out{"worker." + given.name(), of.topics};
+  part out{"worker." + given.name(), of.topics, {default_letter_topic(of.queue)}};
+  out.may_overlap = true;
   out.run = [of, around](program::console& term, const program::metrics_output& report) -> int {
     const auto ended = work(of, *around, term, report);
     return ended ? program::exit_ok : program::fail_at_runtime(term, ended.error());
@@ -129,7 +136,7 @@ client::result<part> read_worker(connect::settings& given,
     return of.make_endpoint()->check(term);
   };
   out.rights.add_own(resource_kind::group, of.queue);
-  out.rights.add_output(default_letter_topic(of.queue));
+  out.rights.add_output(out.outputs.front());
   for (const auto& topic : of.topics)
     out.rights.add_input(topic);
   if (decodes) out.rights.add_input(std::string{schemas_topic});

@@ -1,6 +1,7 @@
 // pessoa connect run FILE [-e]: two threads for each connector, one for its worker's steps and one for its calls.
 #include "client/cluster_state.hpp"
 #include "client/scan.hpp"
+#include "schema/seams/process_posix.hpp"
 #include "services/connect/command/call_thread.hpp"
 #include "services/connect/command/description.hpp"
 #include "services/connect/command/prometheus.hpp"
@@ -10,21 +11,11 @@
 #include "services/program/interrupt.hpp"
 #include "services/program/values.hpp"
 
-#include <sys/resource.h>
-
 namespace pessoa::connect {
 
 namespace {
 
 using definitions = std::vector<std::shared_ptr<const definition>>;
-
-// A file source keeps each of its files open.
-void raise_descriptor_limit() {
-  if (rlimit limit{}; ::getrlimit(RLIMIT_NOFILE, &limit) == 0) {
-    limit.rlim_cur = limit.rlim_max;
-    ::setrlimit(RLIMIT_NOFILE, &limit);
-  }
-}
 
 class worker_threads {
 public:
@@ -136,7 +127,6 @@ private:
 // Until the connectors of `rounds`, one round after the other, have ended. `sharers` have the memory; 0: those of a round.
 int run_rounds(program::console& term, worker_threads& workers, const config_file& config,
                const std::vector<definitions>& rounds, size_t sharers) {
-  raise_descriptor_limit();
   const program::interrupts signals{term.stop_token()};
   const program::end_watch watch{signals, -1, [&workers] { workers.stop(); }};
   for (const auto& round : rounds)
@@ -149,6 +139,7 @@ int run_rounds(program::console& term, worker_threads& workers, const config_fil
 } // namespace
 
 int run_connectors(program::console& term, const command_options& o, const config_file& config) {
+  raise_descriptor_limit(); // a file source keeps each of its files open
   const auto cluster = connect_as_configured(config, o.connection, term);
   if (!cluster) return program::fail(term, cluster.error());
   auto pages =

@@ -32,8 +32,7 @@ public:
     if (const auto valid = check_topic_name(topic_); !valid)
       given.refuse("topic", "is wrong: " + valid.error().message);
     if (given.has("payload")) payload_ = given.text("payload", "");
-    const auto text = given.text("cron");
-    if (const auto line = jobs::cron_line::parse(text))
+    if (const auto line = jobs::cron_line::parse(given.text("cron")))
       line_ = *line;
     else
       given.refuse("cron", "is wrong: " + line.error().message);
@@ -41,7 +40,7 @@ public:
       zone_ = *zone;
     else
       given.refuse("time_zone", "is wrong: " + zone.error().message);
-    rule_ = joined(text, ' ', zone_.name());
+    rule_ = joined(line_.canonical_text(), ' ', zone_.name());
   }
 
   [[nodiscard]] std::string guarantee() const override {

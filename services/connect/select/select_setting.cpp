@@ -99,7 +99,7 @@ selection_describer read_selection_describer(settings& given) {
 
 void read_select(settings& given, definition& into) {
   if (!given.has(select_key)) {
-    if (given.has("time_zone")) given.refuse("time_zone", "needs select");
+    if (into.type != "source schedule" && given.has("time_zone")) given.refuse("time_zone", "needs select");
     return;
   }
   for (const auto* earlier : {"where", "key", "value", "delete_unmatched"})

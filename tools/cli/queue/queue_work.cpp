@@ -1,5 +1,6 @@
 // pessoa queue work NAME -- PROGRAM, or --url URL: runs a program once for each job, or posts the job.
 #include "schema/base/joined.hpp"
+#include "schema/seams/process_posix.hpp"
 #include "schema/topic_config.hpp"
 #include "services/jobs/url_runner.hpp"
 #include "services/program/values.hpp"
@@ -154,6 +155,7 @@ int work_on_queue(program::console& term, const queue_work_options& o) {
     return fail_for_queue(term, why);
   }
   if (o.url) {
+    raise_descriptor_limit();
     const jobs::url_endpoint to{o.name, std::bind_front(make_plain_poster, *o.url),
                                 program::repeated_rows_flag};
     jobs::url_runner runner{term, *cluster, *worker, to, o.limits, schemas->decoding};

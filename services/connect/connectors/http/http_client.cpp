@@ -97,6 +97,11 @@ result<std::string> http_address::reveal(http_client& client) const {
   PESSOA_TRY(auto url, url_ ? client.reveal(*url_) : unavailable("there is no url"));
   if (const auto valid = check_url(url); !valid)
     return blocked("url " + valid.error().message, "correct the secret");
+  // A server may repeat the path or the query that it was sent.
+  constexpr size_t secret_bytes_min = 8;
+  if (const auto path = url.find_first_of("/?", url.find("//") + 2); !url_->is_literal() && path != url.npos)
+    for (const auto& part : split_at(std::string_view{url}.substr(path), '?'))
+      if (part.size() >= secret_bytes_min) client.conceal(part);
   return url;
 }
 
