@@ -1,6 +1,5 @@
 #include "services/formats/json_members.hpp"
 
-#include "schema/base/json_io.hpp"
 #include "schema/topic_config.hpp"
 #include "services/formats/record_json.hpp"
 #include "services/formats/text_encoding.hpp"
@@ -11,19 +10,27 @@ namespace pessoa::formats {
 
 namespace {
 
+// Builds no tree, which would take forty times the memory of a deeply nested text.
+struct first_mistake : nlohmann::detail::json_sax_acceptor<nlohmann::json> {
+  size_t byte = 0;
+  bool is_huge_number = false;
+
+  bool parse_error(size_t position, const std::string& /*token*/, const nlohmann::json::exception& why) {
+    byte = position;
+    is_huge_number = dynamic_cast<const nlohmann::json::out_of_range*>(&why) != nullptr;
+    return false;
+  }
+};
+
 std::string describe_json_error(std::string_view text) {
   if (!is_utf8(text))
     return std::string{"not UTF-8; "} + iconv_remedy + "; binary data is written as {\"base64\":\"...\"}";
-  try {
-    [[maybe_unused]] auto parsed = json_io::parse<nlohmann::json>(text);
-  } catch (const nlohmann::json::parse_error& e) {
-    if (e.byte > 1 && e.byte <= text.size())
-      return "not JSON from byte " + std::to_string(e.byte) + " on, "
-             + pessoa::quoted(text.substr(e.byte - 1, 10));
-  } catch (const nlohmann::json::out_of_range&) {
-    return "a number is above 1e308, so write it as a string";
-  }
-  return "not JSON";
+  first_mistake found;
+  nlohmann::json::sax_parse(text, &found);
+  if (found.is_huge_number) return "a number is above 1e308, so write it as a string";
+  if (found.byte <= 1 || found.byte > text.size()) return "not JSON";
+  return "not JSON from byte " + std::to_string(found.byte) + " on, "
+         + pessoa::quoted(text.substr(found.byte - 1, 10));
 }
 
 } // namespace

@@ -29,6 +29,12 @@ class Http(ConnectWorld):
         self.assertRegex(second.headers["Idempotency-Key"], r"^[\w-]{22}-0-1$")
         self.assertEqual((second.body, second.headers["Pessoa-Tombstone"]), (b"", "true"))
 
+    def test_a_trace_passes_on(self):
+        self.serve(lambda _: (204, ""))
+        self.put_records("events", {"key": "a", "value": "1", "headers": {"traceparent": "00-a-b-01", "tracestate": "a\r\nb"}})
+        self.catch_up(self.sink())
+        self.assertEqual([self.requests[0].headers[name] for name in ("traceparent", "tracestate")], ["00-a-b-01", None])
+
     def test_after_a_restore_the_saved_records_keep_their_keys_and_later_ones_get_new_ones(self):
         self.serve(lambda _: (204, ""))
         self.produce("events", ["saved"])

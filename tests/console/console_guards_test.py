@@ -97,6 +97,13 @@ class Guards(ConsoleWorld):
         self.assertFalse(self.api.get("session")["dev"])
         self.refused(self.api.request("POST", "dev/nodes/1/kill"), 404, "nothing at")
 
+    def test_a_deep_body_is_refused_within_the_budget(self):
+        api = self.api
+        before, depth = api.peak_memory(), 4 << 20
+        for body in b"[" * depth + b"]" * depth, b'{"value":' + b"[" * depth + b"]" * depth + b"x}":
+            self.assertEqual(api.request("POST", "topics/orders/records", body, {"Content-Type": "application/json"}).status, 400)
+        self.assertLess(api.peak_memory() - before, 80 << 20)
+
     def test_malformed_framing_is_refused(self):
         for status, data in [
                 (400, POST + b"Content-Length: -1\r\n\r\n"),

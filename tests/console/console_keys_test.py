@@ -39,7 +39,62 @@ class Keys(ConsoleWorld):
         self.ok("topic", "delete", "accounts", "--yes")
         self.create()
         self.assertEqual(self.append([{"value": "a"}] * 3, If_None_Match="*").json()["offset"], 2)
-        self.refused(self.append({"value": "x"}, If_Match=second.headers["ETag"]), 412, "another topic")
+        self.refused(self.append({"value": "x"}, If_Match=second.headers["ETag"]), 412, "offset 2")
+
+    def test_preconditions_follow_rfc_9110(self):
+        def status(method, **headers):
+            body = {"value": "x"} if method == "POST" else None
+            return self.api.request(method, ANA, body, {name.replace("_", "-"): value for name, value in headers.items()}).status
+
+        self.assertEqual([status("POST", If_Match="*"), status("GET", If_Match="*"), status("DELETE"), status("HEAD")], [412] + [404] * 3)
+        tag = self.append({"value": "a"}, If_None_Match='"other"').headers["ETag"]
+        for method in "GET", "HEAD":
+            self.assertEqual([status(method, If_None_Match=each) for each in (tag, "W/" + tag, "*", '"a,b"')], [304, 304, 304, 200])
+            self.assertEqual([status(method, If_Match=each) for each in (tag, "W/" + tag, "*", '"a,b"')], [200, 412, 200, 412])
+        for method in "POST", "DELETE":
+            self.assertEqual([status(method, If_Match="W/" + tag), status(method, If_None_Match=f'"a", W/{tag}'),
+                              status(method, If_Match=tag, If_None_Match="*")], [412] * 3)
+        self.assertEqual([status("POST", If_Match=f'"a,b", {tag}'), status("DELETE", If_Match=tag), status("POST", If_Match="*"),
+                          status("DELETE"), status("GET")], [200, 412, 200, 200, 404])
+        self.assertEqual([each["value"] for each in self.api.get(ANA + "/history")["records"]], ["a", "x", "x", None])
+        self.refused(self.append({"value": "lost"}, "topics/accounts/records?key=ana", If_Match=tag), 400, "does not evaluate")
+
+    def test_a_lookup_returns_bare_values_and_many_keys(self):
+        self.api.call("POST", "topics/accounts/records", [{"key": "ana", "value": '{"n": 1.10}'}, {"key": "bo", "value": MARKUP},
+                                                          *({"key": str(n), "value": str(n)} for n in range(150))])
+        for key, value, kind in ("ana", '{"n": 1.10}', "application/json"), ("bo", MARKUP, "application/octet-stream"):
+            found, head = (self.api.request(method, f"topics/accounts/keys/{key}?format=raw") for method in ("GET", "HEAD"))
+            self.assertEqual((found.body.decode(), found.headers["Content-Type"]), (value, kind))
+            self.assertEqual((head.body, int(head.headers["Content-Length"])), (b"", len(found.body)))
+        keys = [str(n) for n in range(160, -1, -1)] + ["7"]
+        found = self.api.call("POST", "topics/accounts/keys", {"keys": keys})["records"]
+        self.assertEqual([each and each["value"] for each in found], [key if int(key) < 150 else None for key in keys])
+        self.assertEqual(self.api.call("POST", "topics/accounts/keys", {"keys": []}), {"records": []})
+
+    def test_a_webhook_keeps_its_body_its_chosen_headers_and_its_trace(self):
+        self.ok("topic", "create", "hooks", "-p", "1")
+        route = "topics/hooks/records?format=raw&keepHeader=X-Signature&keepHeader=X-Absent"
+        sent = {"Content-Type": "application/x-www-form-urlencoded", "X-Signature": "sha256=1", "X-Other": "2", "traceparent": "00-a-b-01"}
+        self.assertEqual(self.api.request("POST", route, b"a=1&b=%20 \n", sent).status, 200)
+        self.api.request("POST", "topics/hooks/records", {"value": "x", "headers": {"traceparent": "own"}}, {"traceparent": "00-a-b-01"})
+        self.assertEqual(self.ok("consume", "hooks", "-e", "-f", "%v|%h;").out,
+                         b"a=1&b=%20 \n|traceparent=00-a-b-01,x-signature=sha256=1;x|traceparent=own;")
+        self.refused(self.api.request("POST", route, b"a", {**sent, "Origin": "https://evil.example"}), 403, "may change nothing")
+        self.refused(self.api.request("POST", route + "&keepHeader=Cookie", b"a", sent), 400, "would store a login")
+
+    def test_only_an_allowed_origin_gets_consent(self):
+        shop, asking = "https://shop.example", {"Access-Control-Request-Method": "POST", "Access-Control-Request-Headers": "if-match"}
+        self.assertIsNone(self.api.request("GET", "topics", None, {"Origin": shop}).headers["Access-Control-Allow-Origin"])
+        self.api = self.start_console("--allowed-origins", "https://Shop.example:443/,http://localhost:3000")
+        preflight = self.api.request("OPTIONS", ANA, None, {"Origin": shop, **asking})
+        self.assertEqual((preflight.status, preflight.headers["Access-Control-Allow-Headers"]), (204, "if-match"))
+        for answer in preflight, self.append({"value": "a"}, Origin=shop, If_None_Match="*"), self.append({}, "nothing", Origin=shop):
+            self.assertEqual(answer.headers["Access-Control-Allow-Origin"], shop)
+            self.assertIsNone(answer.headers["Access-Control-Allow-Credentials"])
+        self.assertEqual(self.api.get(ANA)["value"], "a")
+        for method in "OPTIONS", "DELETE":
+            refusal = self.api.request(method, ANA, None, {"Origin": "https://shop.example.evil.example", **asking})
+            self.assertEqual((refusal.status, refusal.headers["Access-Control-Allow-Origin"]), (403, None))
 
     def test_a_delay_is_scheduled_and_a_dead_job_is_discarded(self):
         self.refused(self.api.request("POST", "topics/accounts/records?delay=1h", {"value": "x"}), 400, "index.due")

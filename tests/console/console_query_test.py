@@ -97,6 +97,11 @@ class Queries(ConsoleWorld):
             self.assertNotIn("--", failure.json()["error"]["hint"])
         self.assert_within_memory(self.api)
 
+    def test_like_ends_soon_on_a_long_text(self):
+        like = "SELECT lpad('a', 2000000, 'a') LIKE '%' || lpad('b', 20000, '{}') || '%' AS found"
+        self.assertEqual(self.api.call("POST", "query", {"statement": like.format("a")})["rows"], [[False]])
+        self.refused(self.api.request("POST", "query", {"statement": like.format("_")}), 400, "100 million steps")
+
     def test_a_wait_is_named_and_only_two_queries_run(self):
         producer = self.hold_transaction(self.api, "orders", "loader")
         count = "SELECT count(*) FROM orders"

@@ -10,9 +10,11 @@ pessoa_library(pessoa_console_pages SOURCES ${embedded})
 pessoa_library(pessoa_console_http
   SOURCES
     http/connection.cpp
+    http/cross_origin.cpp
     http/guards.cpp
     http/message.cpp
     http/path_pattern.cpp
+    http/preconditions.cpp
     http/probes.cpp
     http/request_parser.cpp
     http/workers.cpp

@@ -8,6 +8,7 @@
 #include "tools/console/api/dev_commands.hpp"
 #include "tools/console/api/router.hpp"
 #include "tools/console/http/connection.hpp"
+#include "tools/console/http/cross_origin.hpp"
 #include "tools/console/http/probes.hpp"
 #include "tools/console/registry/readiness.hpp"
 #include "tools/console/registry/router.hpp"
@@ -79,7 +80,7 @@ exposure exposure_of(const console_options& o, const session_store& sessions) {
                {o.listen.host},
                why_unsafe(o, sessions),
                "use a secured cluster, with --tls-cert and --tls-key or an https --public-url"};
-  const auto& [published, allowed_hosts] = o.settings.names;
+  const auto& [published, allowed_hosts, allowed_origins] = o.settings.names;
   if (published) out.hosts.push_back(published->host);
   out.hosts.insert(out.hosts.end(), allowed_hosts.begin(), allowed_hosts.end());
   return out;
@@ -91,8 +92,9 @@ request_handlers make_handlers(program::console& term, const console_options& o,
     return rest::make_handlers(sessions, o.settings.names, o.settings.read_only);
   const auto routes = std::make_shared<const router>(
       o.settings, sessions, is_local ? dev_commands::find(o.connection, term) : nullptr);
-  return {[routes](const request& head) { return routes->answer_head(head); },
-          [routes](const request& whole) { return routes->handle(whole); }};
+  return with_cross_origin({[routes](const request& head) { return routes->answer_head(head); },
+                            [routes](const request& whole) { return routes->handle(whole); }},
+                           o.settings.names);
 }
 
 // So that the first request need not wait for the topics of a large cluster, or for a large store.
@@ -166,6 +168,10 @@ void add_options(program::command app, program::invocation& inv, const service_d
   app.add_each_taken(
       "--allowed-hosts", [o](const std::string& list) { return allow_hosts(o->settings.names, list); },
       "NAME[,NAME...]: further host names that callers may use, with any port");
+  if (served.kind == service::console)
+    app.add_each_taken(
+        "--allowed-origins", [o](const std::string& list) { return allow_origins(o->settings.names, list); },
+        "URL[,URL...] of pages that may use the API, such as https://shop.example.com (none)");
   program::add_served_tls(app, o->tls, "Serve beyond loopback without login or without TLS");
   if (served.kind == service::console) schemas::add_registry_options(app, o->other_registry);
   program::add_connection(app, o->connection);

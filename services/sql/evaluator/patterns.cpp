@@ -8,6 +8,8 @@
 #include <fmt/format.h>
 #include <re2/re2.h>
 
+#include <cstring>
+
 #include <algorithm>
 #include <atomic>
 #include <map>
@@ -95,10 +97,15 @@ std::string with_wide_classes(std::string_view pattern, size_t position) {
 
 // Only the latest % ever needs to take more.
 bool is_like(std::string_view text, std::string_view pattern) {
+  constexpr size_t like_steps_max = 100'000'000;
   if ((pattern.size() - (pattern.find_last_not_of('\\') + 1)) % 2 == 1)
     throw data_error{"a pattern of LIKE ends with a backslash"};
   std::optional<std::pair<std::string_view, std::string_view>> retry; // text and pattern behind that %
-  while (!text.empty()) {
+  // No deadline is looked at meanwhile.
+  const size_t steps_max = like_steps_max + 4 * text.size();
+  for (size_t steps = 0; !text.empty(); ++steps) {
+    if (steps > steps_max)
+      throw data_error{"LIKE needs more than 100 million steps for this text; shorten the pattern, or use ~"};
     const size_t escape = pattern.starts_with('\\') ? 1 : 0;
     if (pattern.starts_with('%')) {
       pattern.remove_prefix(1);
@@ -110,8 +117,13 @@ bool is_like(std::string_view text, std::string_view pattern) {
       pattern.remove_prefix(escape + 1);
       text.remove_prefix(1);
     } else if (retry) {
-      text = retry->first = skip_characters(retry->first, 1);
       pattern = retry->second;
+      text = skip_characters(retry->first, 1);
+      const auto literal = pattern.substr(0, pattern.find_first_of("%_\\"));
+      const auto* found =
+          static_cast<const char*>(::memmem(text.data(), text.size(), literal.data(), literal.size()));
+      if (found == nullptr) return false;
+      text = retry->first = {found, text.end()};
     } else {
       return false;
     }

@@ -1,4 +1,4 @@
-// topics/T/keys/K and its history. An entity tag is "TOPIC_ID:OFFSET", so one of a deleted topic matches nothing.
+// topics/T/keys, one key, and its history. An entity tag is "TOPIC_ID:OFFSET", so one of a deleted topic matches nothing.
 #include "tools/console/api/key_routes.hpp"
 
 #include "pessoa/keyed_topic.hpp"
@@ -7,8 +7,12 @@
 #include "schema/topic_config.hpp"
 #include "services/program/values.hpp"
 #include "services/schemas/text_encoder.hpp"
+#include "services/types/json_parts.hpp"
 #include "tools/console/api/decoded_record.hpp"
 #include "tools/console/api/record_output.hpp"
+#include "tools/console/http/preconditions.hpp"
+
+#include <ranges>
 
 namespace pessoa::console {
 
@@ -18,14 +22,19 @@ std::string entity_tag(const client::keyed_topic& topic, int64_t offset) {
   return joined('"', topic.id(), ':', offset, '"');
 }
 
-client::result<std::string> stored_key_of(const call& c) {
+client::result<std::vector<std::string>> as_stored_keys(const call& c, std::vector<std::string> keys) {
   PESSOA_TRY(const bool encodes, flag_parameter(c.http, "encodeKeys"));
-  if (!encodes) return c.names[1];
+  if (!encodes) return keys;
   PESSOA_TRY(const auto encoders, schemas::make_encoders({.keys = "", .wording = remedy_wording::console},
                                                          *c.schema_source(), c.name()));
-  std::string bytes;
-  PESSOA_CHECK(schemas::encode_key(*encoders.keys, c.names[1], bytes));
-  return bytes;
+  for (auto& key : keys)
+    PESSOA_CHECK(schemas::encode_key(*encoders.keys, std::exchange(key, {}), key));
+  return keys;
+}
+
+client::result<std::string> stored_key_of(const call& c) {
+  PESSOA_TRY(auto keys, as_stored_keys(c, {c.names[1]}));
+  return std::move(keys.front());
 }
 
 client::result<request_decoder> decoder_of(const call& c) {
@@ -33,12 +42,17 @@ client::result<request_decoder> decoder_of(const call& c) {
   return request_decoder{parts, parts.any() ? c.schema_source() : nullptr};
 }
 
-// Without its line end.
-std::string keyed_record_as_json(const call& c, const std::string& key, const client::keyed_record& found,
-                                 request_decoder& decoder) {
+client::received as_received(const call& c, const std::string& key, const client::keyed_record& found) {
   client::received record{c.name(), found.partition, found.offset, found.timestamp_ms, key, found.value, {}};
   for (const auto& header : found.headers)
     record.headers.push_back({header.key, header.value});
+  return record;
+}
+
+// Without its line end.
+std::string keyed_record_as_json(const call& c, const std::string& key, const client::keyed_record& found,
+                                 request_decoder& decoder) {
+  const auto record = as_received(c, key, found);
   const auto decoded = decoder.decode(record);
   std::string out;
   append_record_line(out, {decoded.readable, record.value.value_or("").size(), decoded.schema_members()},
@@ -47,18 +61,73 @@ std::string keyed_record_as_json(const call& c, const std::string& key, const cl
   return out;
 }
 
+reply bare_value(const client::received& record, request_decoder& decoder) {
+  const auto decoded = decoder.decode(record);
+  if (decoded.value.failure) return *decoded.value.failure;
+  const auto value = decoded.readable.value.value_or("");
+  const bool is_json = !value.contains('\0') && types::is_json(value);
+  return response{200, std::string{value}, is_json ? "application/json" : "application/octet-stream"};
+}
+
+response absent_key(const call& c) {
+  return error_response(
+      404, ec::not_found,
+      joined("topic ", c.name(), " has no record with the key ", pessoa::quoted(c.names[1])),
+      "compare it with the keys of the topic's records");
+}
+
+response with_tag(response reply, const std::optional<std::string>& tag) {
+  if (tag) reply.headers["ETag"] = *tag;
+  return reply;
+}
+
+response failed_precondition(const std::optional<client::keyed_record>& newest) {
+  return error_response(
+      {ec::condition_failed, newest ? joined("the key is at offset ", newest->offset) : "the key is absent"});
+}
+
 reply get_key(const call& c) {
   PESSOA_TRY(auto decoder, decoder_of(c));
+  PESSOA_TRY(const auto wanted, preconditions::parse(c.http));
+  const auto format = text_parameter(c.http, "format").value_or("json");
+  PESSOA_CHECK(check_name(format, {"json", "raw"}, "format"));
   PESSOA_TRY(const auto topic, c.caller->keyed_topic(c.name()));
   PESSOA_TRY(const auto key, stored_key_of(c));
   PESSOA_TRY(const auto found, topic.get(key));
-  if (!found)
-    return error_response(
-        404, ec::not_found,
-        joined("topic ", c.name(), " has no record with the key ", pessoa::quoted(c.names[1])),
-        "compare it with the keys of the topic's records");
-  return response{.body = keyed_record_as_json(c, key, *found, decoder) + '\n',
-                  .headers = {{"ETag", entity_tag(topic, found->offset)}}};
+  if (!found) return absent_key(c);
+  const auto tag = entity_tag(topic, found->offset);
+  if (!wanted.passes_match(tag)) return with_tag(failed_precondition(found), tag);
+  if (!wanted.passes_none_match(tag)) return with_tag({304}, tag);
+  if (format == "json") return with_tag({.body = keyed_record_as_json(c, key, *found, decoder) + '\n'}, tag);
+  PESSOA_TRY(auto bare, bare_value(as_received(c, key, *found), decoder));
+  return with_tag(std::move(bare), tag);
+}
+
+// The keys are asked in groups whose largest records would still fit into memory.
+reply get_keys(const call& c) {
+  constexpr size_t keys_max = 10'000, group_bytes_max = 64 << 20;
+  PESSOA_TRY(auto decoder, decoder_of(c));
+  PESSOA_TRY(const auto body, json_body::parse(c.http, {"keys"}));
+  PESSOA_TRY(auto given, body.texts("keys"));
+  if (given.size() > keys_max) return {ec::invalid_argument, joined("give at most ", keys_max, " keys")};
+  PESSOA_TRY(const auto topic, c.caller->keyed_topic(c.name()));
+  PESSOA_TRY(const auto info, c.caller->cluster.topic(c.name()));
+  PESSOA_TRY(const auto keys, as_stored_keys(c, std::move(given)));
+  const auto group_size =
+      std::max<size_t>(group_bytes_max / std::stoull(info.config.at("max.message.bytes")), 1);
+  response out{.body = "{\"records\":["};
+  for (const auto group : keys | std::views::chunk(static_cast<ptrdiff_t>(group_size))) {
+    PESSOA_TRY(const auto records, topic.get_many({group.begin(), group.end()}));
+    for (const auto& [key, found] : std::views::zip(group, records)) {
+      out.body += (found ? keyed_record_as_json(c, key, *found, decoder) : "null") + ',';
+      if (out.body.size() > body_bytes_max)
+        return error_response(413, ec::message_too_large, "the records of these keys exceed 16 MiB",
+                              "ask for fewer at a time");
+    }
+  }
+  if (!keys.empty()) out.body.pop_back();
+  out.body += "]}\n";
+  return out;
 }
 
 reply get_history(const call& c) {
@@ -80,48 +149,88 @@ reply get_history(const call& c) {
   return out;
 }
 
-// None: the tag is of another topic.
-client::result<std::optional<int64_t>> offset_in_tag(std::string_view tag, const client::keyed_topic& topic) {
-  const auto colon = tag.find(':');
-  const bool is_tag = tag.starts_with('"') && tag.ends_with('"') && colon != std::string_view::npos;
-  const auto offset = program::parse_integer(is_tag ? tag.substr(colon + 1, tag.size() - colon - 2) : "", 0,
-                                             INT64_MAX, "an offset");
-  if (!offset) return {ec::invalid_argument, "If-Match must be one ETag of this key, with its quotes"};
-  return tag.substr(1, colon - 1) == topic.id() ? std::optional{*offset} : std::nullopt;
+// The state that the preconditions ask for, if they name just one: the offset, or none for an absent key. It needs no lookup.
+std::optional<std::optional<int64_t>> find_only_state(const preconditions& wanted,
+                                                      const client::keyed_topic& topic) {
+  if (!wanted.match && wanted.none_match && wanted.none_match->is_any) return std::optional<int64_t>{};
+  if (!wanted.match || wanted.none_match || wanted.match->tags.size() != 1) return std::nullopt;
+  const auto& tag = wanted.match->tags.front().text;
+  const auto digits = tag.rfind(':') + 1;
+  const auto offset =
+      program::parse_integer(tag.substr(digits, tag.size() - digits - 1), 0, INT64_MAX, "an offset");
+  if (!offset || !wanted.passes_match(entity_tag(topic, *offset))) return std::nullopt;
+  return std::optional{*offset};
+}
+
+// `deletes`: the key must be there, and has no tag afterwards.
+reply write_key(const call& c, const std::string& key, const std::vector<client::record>& records,
+                const std::vector<std::string>& warnings, bool deletes) {
+  constexpr int attempts_max = 20;
+  PESSOA_TRY(const auto wanted, preconditions::parse(c.http));
+  PESSOA_TRY(const auto topic, c.caller->keyed_topic(c.name()));
+  const auto tag_of = [&topic](std::optional<int64_t> offset) {
+    return offset.transform(std::bind_front(entity_tag, topic));
+  };
+  const auto only_state = deletes ? std::nullopt : find_only_state(wanted, topic);
+  for (int attempt = 0; attempt < attempts_max; ++attempt) {
+    auto expected = only_state.value_or(std::nullopt);
+    if (!only_state) {
+      PESSOA_TRY(const auto newest, topic.get(key));
+      if (deletes && !newest) return absent_key(c);
+      if (newest) expected = newest->offset;
+      if (const auto tag = tag_of(expected); !wanted.passes_match(tag) || !wanted.passes_none_match(tag))
+        return with_tag(failed_precondition(newest), tag);
+    }
+    const auto stored = topic.append_if(key, expected, records);
+    if (stored)
+      return with_tag(json_response({{"acknowledged", records.size()},
+                                     {"partition", stored->partition},
+                                     {"offset", stored->offset},
+                                     {"warnings", warnings}}),
+                      tag_of(deletes ? std::nullopt : std::optional{stored->offset}));
+    if (only_state || stored.error().code != ec::condition_failed)
+      return with_tag(error_response(stored.error()), tag_of(stored.error().present_offset));
+  }
+  return error_response(503, ec::overloaded, "other writers keep changing the key, so nothing was written",
+                        "try again");
+}
+
+reply delete_key(const call& c) {
+  PESSOA_TRY(const auto key, stored_key_of(c));
+  return write_key(c, key, std::vector<client::record>(1), {}, true);
 }
 
 } // namespace
 
-reply append_to_key(const call& c, const std::string& key, std::vector<client::record> records,
+reply append_to_key(const call& c, const std::string& key, const std::vector<client::record>& records,
                     const std::vector<std::string>& warnings) {
-  const auto tag = c.http.header("if-match"), none = c.http.header("if-none-match");
-  if (tag.empty() == none.empty() || (!none.empty() && none != "*"))
+  if (!preconditions::are_in(c.http))
     return error_response(
         428, ec::invalid_argument, "a conditional append needs one of the headers If-Match and If-None-Match",
         "send the key's ETag as If-Match, or If-None-Match: * for a key that must be absent");
-  PESSOA_TRY(const auto topic, c.caller->keyed_topic(c.name()));
-  std::optional<int64_t> expected;
-  if (!tag.empty()) {
-    PESSOA_TRY(expected, offset_in_tag(tag, topic));
-    if (!expected)
-      return {ec::condition_failed, "the ETag is of another topic, or of an earlier one with this name"};
-  }
-  const auto count = records.size();
-  const auto stored = topic.append_if(key, expected, std::move(records));
-  auto out = stored ? json_response({{"acknowledged", count},
-                                     {"partition", stored->partition},
-                                     {"offset", stored->offset},
-                                     {"warnings", warnings}})
-                    : error_response(stored.error());
-  if (const auto newest = stored ? stored->offset : stored.error().present_offset)
-    out.headers["ETag"] = entity_tag(topic, *newest);
-  return out;
+  return write_key(c, key, records, warnings, false);
 }
 
 void add_key_routes(route_table& routes) {
-  routes.push_back({"GET", "topics/{topic}/keys/{key}", get_key, {"decode", "encodeKeys"}});
-  routes.push_back(
-      {"GET", "topics/{topic}/keys/{key}/history", get_history, {"from", "limit", "decode", "encodeKeys"}});
+  const std::string path = "topics/{topic}/keys/{key}";
+  for (const auto* method : {"GET", "HEAD"})
+    routes.push_back({.method = method,
+                      .path = path,
+                      .handle = get_key,
+                      .parameters = {"decode", "encodeKeys", "format"},
+                      .only_reads = true,
+                      .evaluates_preconditions = true});
+  routes.push_back({.method = "DELETE",
+                    .path = path,
+                    .handle = delete_key,
+                    .parameters = {"encodeKeys"},
+                    .evaluates_preconditions = true});
+  routes.push_back({"GET", path + "/history", get_history, {"from", "limit", "decode", "encodeKeys"}});
+  routes.push_back({.method = "POST",
+                    .path = "topics/{topic}/keys",
+                    .handle = get_keys,
+                    .parameters = {"decode", "encodeKeys"},
+                    .only_reads = true});
 }
 
 } // namespace pessoa::console

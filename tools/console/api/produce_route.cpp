@@ -1,6 +1,7 @@
 // POST topics/T/records and topics/T/keys/K. The whole body is checked before the first record is sent.
 #include "schema/base/joined.hpp"
 #include "schema/base/json_io.hpp"
+#include "schema/base/text.hpp"
 #include "schema/due_time.hpp"
 #include "schema/seams/seams_posix.hpp"
 #include "schema/topic_config.hpp"
@@ -13,6 +14,7 @@
 #include "tools/console/api/routes.hpp"
 
 #include <latch>
+#include <ranges>
 
 namespace pessoa::console {
 
@@ -58,12 +60,45 @@ result<formats::input_options> parse_input_options(const request& from) {
   return options;
 }
 
+bool has_input_option(const request& from) {
+  return std::ranges::any_of(formats::input_option_table(), [&](const formats::input_option& each) {
+    return from.query.contains(std::string{each.parameter});
+  });
+}
+
+result<std::vector<std::pair<std::string, std::string>>> find_kept_headers(const request& from) {
+  std::vector<std::pair<std::string, std::string>> out;
+  for (auto [each, end] = from.query.equal_range("keepHeader"); each != end; ++each) {
+    const auto name = lower_case(each->second);
+    if (name == "authorization" || name == "proxy-authorization" || name == "cookie")
+      return error{ec::invalid_argument, "keepHeader cannot name " + name + ", which would store a login"};
+    if (from.headers.contains(name)) out.emplace_back(name, from.header(name));
+  }
+  return out;
+}
+
+// A record that has a trace of its own keeps that.
+void add_trace(const request& from, const load::load_settings& settings, formats::input_record& to) {
+  auto& headers = to.record.headers;
+  if (std::ranges::contains(headers, "traceparent", &header_view::key)
+      || !from.headers.contains("traceparent"))
+    return;
+  for (const auto* name : {"traceparent", "tracestate"})
+    if (const auto given = from.headers.find(name);
+        given != from.headers.end() && !std::ranges::contains(settings.headers | std::views::keys, name))
+      headers.push_back({given->first, as_bytes(given->second)});
+}
+
 result<load::load_settings> parse_load_settings(const request& from) {
-  const auto name = text_parameter(from, "format").value_or(from.media_type() == "text/csv" ? "csv" : "json");
-  PESSOA_CHECK(check_name(name, {"json", "jsonl", "csv"}, "format"));
+  auto name = text_parameter(from, "format").value_or(from.media_type() == "text/csv" ? "csv" : "json");
+  PESSOA_CHECK(check_name(name, {"json", "jsonl", "csv", "raw"}, "format"));
+  if (name == "raw" && has_input_option(from))
+    return error{ec::invalid_argument, "format=raw stores the body as it is, and takes no options of a file"};
+  if (name == "raw") name = "json";
   PESSOA_TRY(auto options, parse_input_options(from));
   PESSOA_TRY(auto format, formats::input_format::choose(formats::input_format::parse(name).value(), options));
   load::load_settings out{std::move(format), std::move(options), text_parameter(from, "key")};
+  PESSOA_TRY(out.headers, find_kept_headers(from));
   PESSOA_TRY(const auto partitions, partition_parameters(from));
   if (partitions.size() > 1) return error{ec::invalid_argument, "the parameter partition is given twice"};
   if (!partitions.empty()) out.partition = static_cast<int32_t>(partitions.front());
@@ -82,10 +117,9 @@ result<load::load_settings> parse_load_settings(const request& from) {
 
 // The body is the value of one record.
 bool has_raw_body(const request& from) {
-  return from.media_type() == "application/octet-stream" && !from.query.contains("format")
-         && std::ranges::none_of(formats::input_option_table(), [&](const formats::input_option& each) {
-              return from.query.contains(std::string{each.parameter});
-            });
+  return text_parameter(from, "format") == "raw"
+         || (from.media_type() == "application/octet-stream" && !from.query.contains("format")
+             && !has_input_option(from));
 }
 
 client::result<schemas::topic_encoders> find_encoders(const call& c) {
@@ -110,6 +144,7 @@ client::result<warning_list> for_each_posted_record(const request& from, const l
     formats::input_record raw;
     raw.record.value = as_bytes(from.body);
     raw.has_string_value = true;
+    add_trace(from, settings, raw);
     PESSOA_CHECK(take(raw));
     return warning_list{};
   }
@@ -120,6 +155,7 @@ client::result<warning_list> for_each_posted_record(const request& from, const l
     if (!next) return input.take_warnings();
     if (input.count() > posted_records_max)
       return {ec::message_too_large, "the body has more than 100,000 records: send several requests"};
+    add_trace(from, settings, *next);
     if (const auto taken = take(*next); !taken) {
       auto why = taken.error();
       why.message = input.position() + ": " + why.message;
@@ -274,16 +310,21 @@ reply append_records(const call& c) {
   PESSOA_TRY(const auto warnings, for_each_posted_record(c.http, settings, collect));
   auto key = c.names[1];
   if (encoders.keys) PESSOA_CHECK(schemas::encode_key(*encoders.keys, c.names[1], key));
-  return append_to_key(c, key, std::move(records), warnings);
+  return append_to_key(c, key, records, warnings);
 }
 
 } // namespace
 
 void add_produce_route(route_table& routes) {
   name_list parameters{"encode", "encodeKeys", "message", "literalTimes", "delay", "at"};
-  routes.push_back({"POST", "topics/{topic}/keys/{key}", append_records, parameters});
-  parameters.insert(parameters.end(), {"key", "partition", "format", "atomic"});
+  routes.push_back({.method = "POST",
+                    .path = "topics/{topic}/keys/{key}",
+                    .handle = append_records,
+                    .parameters = parameters,
+                    .evaluates_preconditions = true});
+  parameters.insert(parameters.end(), {"key", "partition", "format", "atomic", "keepHeader"});
   route records{"POST", "topics/{topic}/records", produce_records, parameters};
+  records.repeatable.emplace_back("keepHeader");
   for (const auto& option : formats::input_option_table()) {
     records.parameters.emplace_back(option.parameter);
     if (option.takes == formats::input_option::values::many)

@@ -5,6 +5,7 @@
 #include "services/program/values.hpp"
 #include "tools/console/embedded_file.hpp"
 #include "tools/console/http/path_pattern.hpp"
+#include "tools/console/http/preconditions.hpp"
 
 namespace pessoa::console {
 
@@ -107,15 +108,21 @@ response router::refuse_without_route(const request& head) const {
 std::optional<response> router::answer_head(const request& head) const {
   static const service_profile profile{
       "console", {"application/json", "application/x-ndjson", "text/csv", "application/octet-stream"}};
-  if (auto refusal = check_caller(head, settings_.names, profile)) return refusal;
+  static const service_profile for_webhooks{"console", {}};
+  const auto* found = find_route(head);
+  const bool is_webhook =
+      found != nullptr && found->path == "topics/{topic}/records" && text_parameter(head, "format") == "raw";
+  if (auto refusal = check_caller(head, settings_.names, is_webhook ? for_webhooks : profile)) return refusal;
   if (head.method == "GET" || head.method == "HEAD")
     if (auto file = file_response(head.path)) return file;
-  const auto* found = find_route(head);
   if (found == nullptr) return refuse_without_route(head);
   if (settings_.read_only && head.method != "GET" && found->needs_session && !found->only_reads)
     return error_response(403, ec::denied, "this console is read-only",
                           "use the pessoa command, or a console without --read-only");
   if (const auto checked = check_parameters(head, *found); !checked) return failure_response(checked.error());
+  if (!found->evaluates_preconditions && preconditions::are_in(head))
+    return error_response(400, ec::invalid_argument, "this route does not evaluate If-Match or If-None-Match",
+                          "leave them out, or use topics/T/keys/K");
   return std::nullopt;
 }
 

@@ -41,6 +41,7 @@ struct route {
   bool needs_session = true;
   bool only_reads = false; // although its method is not GET, so --read-only allows it
   name_list repeatable = {"partition"};
+  bool evaluates_preconditions = false; // all others refuse If-Match and If-None-Match
 };
 using route_table = std::vector<route>;
 

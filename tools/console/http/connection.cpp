@@ -76,15 +76,17 @@ private:
     output_piece piece{{}, request_.keep_alive ? next_request : close};
     if (reply.body.size() > unbudgeted_bytes_max) {
       // The outcome of a change is never withheld.
-      auto room = request_.method == "GET" ? server_->responses->try_acquire(reply.body.size())
-                                           : server_->responses->take(reply.body.size());
+      auto room = request_.method == "GET" || request_.method == "HEAD"
+                      ? server_->responses->try_acquire(reply.body.size())
+                      : server_->responses->take(reply.body.size());
       if (room)
         piece.charge = std::move(*room);
       else
         reply = error_response(503, ec::overloaded, "too many large responses are unread", "try again later");
     }
     server_->restate_error(reply);
-    piece.bytes = std::move(reply.body.insert(0, response_head(reply, request_.keep_alive)));
+    const auto head = response_head(reply, request_.keep_alive);
+    piece.bytes = request_.method == "HEAD" ? head : std::move(reply.body.insert(0, head));
     post(std::move(piece));
   }
 

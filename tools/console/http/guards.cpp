@@ -64,6 +64,18 @@ result<void> allow_hosts(served_names& names, const std::string& list) {
   return {};
 }
 
+result<void> allow_origins(served_names& names, const std::string& list) {
+  for (const auto& text : split_at(list, ',')) {
+    PESSOA_TRY(const auto url, parse_public_url(text));
+    names.allowed_origins.push_back((url.https ? "https://" : "http://") + url.authority);
+  }
+  return {};
+}
+
+bool served_names::allows_origin_of(const request& head) const {
+  return std::ranges::contains(allowed_origins, head.header("origin"));
+}
+
 std::optional<response> check_caller(const request& head, const served_names& names,
                                      const service_profile& service) {
   if (!is_own_host(head, names))
@@ -71,13 +83,14 @@ std::optional<response> check_caller(const request& head, const served_names& na
         421, ec::denied, "this " + service.name + " is not served as " + pessoa::quoted(head.header("host")),
         "use localhost or its address, or start it with --allowed-hosts NAME or --public-url URL");
   if (head.method == "GET" || head.method == "HEAD") return std::nullopt;
-  if (!is_own_origin(head, names.published))
+  if (!is_own_origin(head, names.published) && !names.allows_origin_of(head))
     return error_response(
         403, ec::denied, "a page of " + pessoa::quoted(head.header("origin")) + " may change nothing here",
         "open the " + service.name + "'s own pages; behind a proxy, start it with --public-url");
   // A preflight gets no consent.
   const auto type = head.media_type();
-  if (std::ranges::count(service.body_types, type) > 0 || (type.empty() && head.body_bytes == 0U))
+  if (service.body_types.empty() || std::ranges::count(service.body_types, type) > 0
+      || (type.empty() && head.body_bytes == 0U))
     return std::nullopt;
   std::string others;
   for (const auto each : service.body_types)

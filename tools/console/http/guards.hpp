@@ -18,12 +18,16 @@ result<public_url> parse_public_url(const std::string& text);
 // The names under which the service is served, beside localhost and its own address.
 struct served_names {
   std::optional<public_url> published;
-  std::vector<std::string> allowed_hosts; // in lower case, without ports
+  std::vector<std::string> allowed_hosts;   // in lower case, without ports
+  std::vector<std::string> allowed_origins; // as browsers send them; their pages may use the service
 
-  [[nodiscard]] bool empty() const { return !published && allowed_hosts.empty(); }
+  [[nodiscard]] bool empty() const { return !published && allowed_hosts.empty() && allowed_origins.empty(); }
+  [[nodiscard]] bool allows_origin_of(const request& head) const;
 };
 // Adds NAME[,NAME...]. Error: invalid_argument.
 result<void> allow_hosts(served_names& names, const std::string& list);
+// Adds URL[,URL...]. Error: invalid_argument.
+result<void> allow_origins(served_names& names, const std::string& list);
 
 struct service_profile {
   std::string name; // for messages
@@ -31,7 +35,7 @@ struct service_profile {
       body_types; // none of which a browser sends to a foreign server without a preflight
 };
 
-// The refusal, if Host, Origin or the type of the body is not acceptable.
+// The refusal, if Host, Origin or the type of the body is not acceptable. A service without body types takes any.
 std::optional<response> check_caller(const request& head, const served_names& names,
                                      const service_profile& service);
 

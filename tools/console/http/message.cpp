@@ -20,6 +20,8 @@ constexpr std::string_view safety_headers =
 std::string_view reason_phrase(int status) {
   static const std::map<int, std::string_view> phrases{{200, "OK"},
                                                        {201, "Created"},
+                                                       {204, "No Content"},
+                                                       {304, "Not Modified"},
                                                        {400, "Bad Request"},
                                                        {401, "Unauthorized"},
                                                        {403, "Forbidden"},
@@ -55,7 +57,8 @@ std::string request::media_type() const {
 std::string response_head(const response& of, bool keep_alive) {
   auto out = joined("HTTP/1.1 ", of.status, ' ', reason_phrase(of.status),
                     "\r\nContent-Type: ", of.content_type, "\r\n", safety_headers);
-  out += of.stream ? "Transfer-Encoding: chunked\r\n" : joined("Content-Length: ", of.body.size(), "\r\n");
+  if (of.status != 204 && of.status != 304)
+    out += of.stream ? "Transfer-Encoding: chunked\r\n" : joined("Content-Length: ", of.body.size(), "\r\n");
   if (!keep_alive) out += "Connection: close\r\n";
   for (const auto& [name, value] : of.headers)
     out += joined(name, ": ", value, "\r\n");

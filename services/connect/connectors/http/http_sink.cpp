@@ -31,6 +31,19 @@ const char* remedy_for(long status) {
   }
 }
 
+// W3C's Trace Context. A value that no header can have is no trace.
+void add_trace(const client::received& record, http_request& to) {
+  for (const std::string name : {"traceparent", "tracestate"}) {
+    const auto found = std::ranges::find(record.headers, name, &client::header_ref::key);
+    const auto value = found == record.headers.end() ? "" : found->value.value_or("");
+    const bool is_set =
+        std::ranges::any_of(to.headers, [&](const auto& each) { return lower_case(each.first) == name; });
+    if (!is_set && !value.empty() && value.size() <= key_header_bytes_max
+        && std::ranges::all_of(value, [](char c) { return c >= ' ' && c <= '~'; }))
+      to.headers.emplace_back(name, value);
+  }
+}
+
 class http_sink final : public sink, public repeating_sink {
 public:
   explicit http_sink(settings& given)
@@ -77,6 +90,7 @@ public:
             {i, joined("its key has more than ", key_header_bytes_max, " bytes, and does not fit a header")}};
       if (record.key) request.headers.emplace_back(key_header, percent_encode(*record.key));
       if (!record.value) request.headers.emplace_back("Pessoa-Tombstone", "true");
+      add_trace(record, request);
       PESSOA_TRY(auto refused, post_record(request, i, progress));
       if (!refused.empty()) return refused;
       progress = {.sent_below = record.offset + 1};
