@@ -279,3 +279,36 @@ groups:
         annotations:
           summary: "The console {{ $labels.instance }} gives no status report"
           description: "Start 'pessoa console', or check the login of the scrape. Failed connectors and queries raise no alert meanwhile."
+
+      # These series come from the processes of 'pessoa run', in a job of any name.
+      - alert: PessoaSlotKeepsLog
+        expr: pessoa_connect_slot_retained_bytes > 4 * 1024 ^ 3
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The slot of source {{ $labels.connector }} keeps more than 4 GiB on the database's disk"
+          description: "See 'pessoa connect status'. A long transaction in the database has this effect too."
+
+      - alert: PessoaQueryStalled
+        expr: pessoa_streams_lag > 0 and changes(pessoa_streams_records_read_total[5m]) == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.application }} has input, and reads none of it"
+          description: "Its results are getting old. 'pessoa streams describe' gives the reason."
+
+      - alert: PessoaPartEnded
+        expr: max_over_time(pessoa_run_part_ended[1m]) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The part {{ $labels.part }} does not run on {{ $labels.instance }}"
+          description: "The log of that process has the error."
+
+      - alert: PessoaEndpointDown
+        expr: pessoa_worker_endpoint_up == 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The endpoint of worker {{ $labels.worker }} takes no jobs"
+          description: "Its jobs wait. The log of that process has the answer, and the first job that was refused."

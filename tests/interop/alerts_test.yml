@@ -361,3 +361,26 @@ tests:
           - {labels: '{alertname="PessoaClusterPermissive"}', value: 1}
           - {labels: '{alertname="PessoaGroupPartitionsUnassigned"}', value: 1}
           - {labels: '{alertname="PessoaGroupMissedDeletions"}', value: 1}
+
+  - name: the parts of a file fire their alerts, but a query that is behind and reads does not
+    interval: 1m
+    input_series:
+      - {series: 'pessoa_connect_slot_retained_bytes{instance="r", connector="shop"}', values: 5e9+0x20}
+      - {series: 'pessoa_connect_slot_retained_bytes{instance="r", connector="small"}', values: 1e9+0x20}
+      - {series: 'pessoa_streams_lag{instance="r", application="stalled"}', values: 9+1x20}
+      - {series: 'pessoa_streams_records_read_total{instance="r", application="stalled"}', values: 7+0x20}
+      - {series: 'pessoa_streams_lag{instance="r", application="busy"}', values: 9+1x20}
+      - {series: 'pessoa_streams_records_read_total{instance="r", application="busy"}', values: 7+5x20}
+      - {series: 'pessoa_streams_lag{instance="r", application="idle"}', values: 0+0x20}
+      - {series: 'pessoa_streams_records_read_total{instance="r", application="idle"}', values: 7+0x20}
+      - {series: 'pessoa_run_part_ended{instance="r", part="query.a"}', values: 1+0x20}
+      - {series: 'pessoa_run_part_ended{instance="r", part="query.b"}', values: 0+0x20}
+      - {series: 'pessoa_worker_endpoint_up{instance="r", worker="mail"}', values: 0+0x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{alertname="PessoaSlotKeepsLog"}', value: 1}
+          - {labels: '{alertname="PessoaQueryStalled"}', value: 1}
+          - {labels: '{alertname="PessoaPartEnded"}', value: 1}
+          - {labels: '{alertname="PessoaEndpointDown"}', value: 1}
