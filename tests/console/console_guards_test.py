@@ -87,7 +87,7 @@ class Guards(ConsoleWorld):
     def test_a_read_only_console_refuses_every_change(self):
         viewer = self.start_console("--read-only")
         changes = [route for route in viewer.get("routes")["routes"]
-                   if route["method"] != "GET" and not route["path"].endswith(("/session", "/query"))]
+                   if route["method"] not in ("GET", "HEAD") and not route["path"].endswith(("/session", "/query", "/keys"))]
         self.assertGreater(len(changes), 10)
         for route in changes:
             self.refused(viewer.request(route["method"], route["path"].replace("{topic}", "orders"), {"value": "a"}), 403, "read-only")

@@ -28,7 +28,11 @@ class Login(ConsoleWorld, SecuredWorld):
         api = self.start_console()
         for route in api.get("routes")["routes"]:
             if not route["path"].endswith(("/session", "/routes")):
-                self.refused(api.request(route["method"], route["path"]), 401, "secured")
+                answer = api.request(route["method"], route["path"])
+                if route["method"] == "HEAD":
+                    self.assertEqual(answer.status, 401)
+                else:
+                    self.refused(answer, 401, "secured")
         for headers in basic("ana", "wrong"), basic("nobody"), {"Authorization": "Bearer guess"}, {"Authorization": "Basic !"}:
             self.assertEqual(api.request("GET", "topics", headers=headers).status, 401)
 

@@ -55,10 +55,10 @@ class Commands(World):
         source = Path(self.path("a.cpp"))
         source.write_text(r"""auto a = '"'; // "pessoa no"
             fail("see 'pessoa topic "
-                 "lst', or run: pessoa run --help", "a defect of pessoa is bad; use pessoa txn list --closed",
+                 "lst', or run: pessoa walk --help", "a defect of pessoa is bad; use pessoa txn list --closed",
                  command_for("group seek", name(of), "--too", 3));""")
         self.assertEqual([mistake for text in texts_of(source) for words in commands_in(text) for mistake in mistakes_of_command(words)],
-                         ["'pessoa topic' has no subcommand lst", "'pessoa' has no subcommand run",
+                         ["'pessoa topic' has no subcommand lst", "'pessoa' has no subcommand walk",
                           "'pessoa txn list' has no flag --closed", "'pessoa group seek' has no flag --too"])
 
     def test_the_hint_of_a_wrong_flag_is_the_help_of_that_command(self):
