@@ -47,7 +47,7 @@ class Selection(unittest.TestCase):
 
     def test_a_library_of_the_node_affects_all_tests_on_nodes(self):
         self.check("protocol/group/classic_members.cpp", ["chaos: kill", "connect.files", "simulations.few_seeds"], ["chaos: judge"],
-                   builds=["tests/protocol/test_protocol"], leaves=["tests/client/test_client", "pessoa-connect", "pessoa-sim"])
+                   builds=["tests/protocol/test_protocol"], leaves=["tests/client/test_client", "pessoa-streams", "pessoa-sim"])
 
     def test_a_header_affects_the_sources_that_include_it(self):
         self.check("schema/http/s3_signature.hpp", ["connect.s3", "system.bucket_stores"], builds=["tests/schema/test_s3"],

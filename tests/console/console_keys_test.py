@@ -63,7 +63,7 @@ class Keys(ConsoleWorld):
         self.api.call("POST", "topics/accounts/records", [{"key": "ana", "value": '{"n": 1.10}'}, {"key": "bo", "value": MARKUP},
                                                           *({"key": str(n), "value": str(n)} for n in range(150))])
         for key, value, kind in ("ana", '{"n": 1.10}', "application/json"), ("bo", MARKUP, "application/octet-stream"):
-            found, head = (self.api.request(method, f"topics/accounts/keys/{key}?format=raw") for method in ("GET", "HEAD"))
+            found, head = (self.api.request(method, f"topics/accounts/keys/{key}/value") for method in ("GET", "HEAD"))
             self.assertEqual((found.body.decode(), found.headers["Content-Type"]), (value, kind))
             self.assertEqual((head.body, int(head.headers["Content-Length"])), (b"", len(found.body)))
         keys = [str(n) for n in range(160, -1, -1)] + ["7"]

@@ -383,7 +383,7 @@ class Management(CommandWorld):
         self.fails(2, "none or key", "queue", "create", "other", "-c", "share.order=time")
         self.fails(2, "5 years", "queue", "alter", "mail", "-c", "share.retry.backoff.ms=5 years")
         self.fails(2, "nothing to alter", "queue", "alter", "mail")
-        self.fails(2, "PROGRAM is required", "queue", "work", "mail")
+        self.fails(2, "either a PROGRAM after --, or --url", "queue", "work", "mail")
         self.fails(2, r"unexpected argument '\[a,b\]' ", "queue", "list", "[a,b]")
         for flags in ["-j", "0"], ["--timeout", "0s"], ["--timeout", "5"], ["--from", "jobs,"]:
             self.fails(2, flags[0], "queue", "work", "mail", *flags, "--", "true")

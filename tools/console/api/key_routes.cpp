@@ -86,11 +86,9 @@ response failed_precondition(const std::optional<client::keyed_record>& newest) 
       {ec::condition_failed, newest ? joined("the key is at offset ", newest->offset) : "the key is absent"});
 }
 
-reply get_key(const call& c) {
+reply get_key(bool is_bare, const call& c) {
   PESSOA_TRY(auto decoder, decoder_of(c));
   PESSOA_TRY(const auto wanted, preconditions::parse(c.http));
-  const auto format = text_parameter(c.http, "format").value_or("json");
-  PESSOA_CHECK(check_name(format, {"json", "raw"}, "format"));
   PESSOA_TRY(const auto topic, c.caller->keyed_topic(c.name()));
   PESSOA_TRY(const auto key, stored_key_of(c));
   PESSOA_TRY(const auto found, topic.get(key));
@@ -98,7 +96,7 @@ reply get_key(const call& c) {
   const auto tag = entity_tag(topic, found->offset);
   if (!wanted.passes_match(tag)) return with_tag(failed_precondition(found), tag);
   if (!wanted.passes_none_match(tag)) return with_tag({304}, tag);
-  if (format == "json") return with_tag({.body = keyed_record_as_json(c, key, *found, decoder) + '\n'}, tag);
+  if (!is_bare) return with_tag({.body = keyed_record_as_json(c, key, *found, decoder) + '\n'}, tag);
   PESSOA_TRY(auto bare, bare_value(as_received(c, key, *found), decoder));
   return with_tag(std::move(bare), tag);
 }
@@ -214,12 +212,13 @@ reply append_to_key(const call& c, const std::string& key, const std::vector<cli
 void add_key_routes(route_table& routes) {
   const std::string path = "topics/{topic}/keys/{key}";
   for (const auto* method : {"GET", "HEAD"})
-    routes.push_back({.method = method,
-                      .path = path,
-                      .handle = get_key,
-                      .parameters = {"decode", "encodeKeys", "format"},
-                      .only_reads = true,
-                      .evaluates_preconditions = true});
+    for (const bool is_bare : {false, true})
+      routes.push_back({.method = method,
+                        .path = path + (is_bare ? "/value" : ""),
+                        .handle = std::bind_front(get_key, is_bare),
+                        .parameters = {"decode", "encodeKeys"},
+                        .only_reads = true,
+                        .evaluates_preconditions = true});
   routes.push_back({.method = "DELETE",
                     .path = path,
                     .handle = delete_key,
