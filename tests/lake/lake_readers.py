@@ -80,8 +80,10 @@ class Spark:
             os.environ.update(SPARK_LOCAL_IP="127.0.0.1", SPARK_LOCAL_HOSTNAME="localhost", AWS_EC2_METADATA_DISABLED="true", TZ="UTC",
                               AWS_REGION="us-east-1")
             builder = SparkSession.builder.master("local[1]")
+            for_arrow = "-Dio.netty.noUnsafe=false --sun-misc-unsafe-memory-access=allow"  # on Java 25
             for name, value in {"driver.extraClassPath": os.environ["PESSOA_SPARK_JARS"] + "/*", "ui.enabled": "false",
-                                "driver.extraJavaOptions": "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC", "sql.shuffle.partitions": "1",
+                                "driver.extraJavaOptions": f"-XX:TieredStopAtLevel=1 -XX:+UseSerialGC {for_arrow}",
+                                "sql.shuffle.partitions": "1",
                                 "sql.session.timeZone": "UTC", "sql.codegen.wholeStage": "false",
                                 "sql.extensions": "org.apache.iceberg.spark.extensions.IcebergSparkSessionExtensions"}.items():
                 builder = builder.config("spark." + name, value)
