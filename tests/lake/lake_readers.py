@@ -26,7 +26,8 @@ def plain(value):
 
 
 def in_order(rows):
-    return sorted(map(plain, rows), key=lambda row: (row["_topic_partition"], row["_offset"]))
+    """After a replaced topic, two rows can have the same offset."""
+    return sorted(map(plain, rows), key=lambda row: (row["_topic_partition"], row["_offset"], str(row.get("_key"))))
 
 
 def s3_properties(bucket):
