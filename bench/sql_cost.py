@@ -1,4 +1,4 @@
-"""Records per CPU second of a worker, for the same queries as SQL and as flags, or in two builds; and the memory of oversized queries.
+"""Records per CPU second of a worker, also beside another build; and the memory of oversized queries.
 
 --flink, --selects and --views measure against targets instead. They can be combined, and end with 1 if a target is missed.
 """
@@ -20,11 +20,9 @@ from world import BINARY, World
 
 SHOPS, START_MS, WINDOW_MS = 100, 1_767_607_200_000, 60_000
 QUERIES = {
-    "filter": (["--where", "value->>'cents' > 9000"], ["INSERT INTO {} SELECT * FROM orders WHERE cents > 9000"]),
-    "windowed sum": (["--key", "value->>'shop'", "--time", "value->>'at'", "--window", "1m", "--grace", "0s", "--sum",
-                      "total=value->>'cents'"],
-                     ["--grace", "0s", "INSERT INTO {} SELECT shop, window_start, window_end, sum(cents) AS total FROM orders "
-                                       "GROUP BY shop, tumble(at, '1 minute')"])}
+    "filter": ["INSERT INTO {} SELECT * FROM orders WHERE cents > 9000"],
+    "windowed sum": ["--grace", "0s", "INSERT INTO {} SELECT shop, window_start, window_end, sum(cents) AS total FROM orders "
+                                      "GROUP BY shop, tumble(at, '1 minute')"]}
 TABLE_QUERIES = {
     "join of tables": "SELECT o.id, o.cents, s.land FROM latest(orders) o JOIN shops s ON s.name = o.shop",
     "sum of a table": "SELECT shop, count(*) AS n, sum(cents) AS total FROM latest(orders) GROUP BY 1",
@@ -81,27 +79,21 @@ def cpu_seconds(world: World, command: list[str], target: str, results: int, ove
     return usage.ru_utime + usage.ru_stime
 
 
-def compare(world: World, options: argparse.Namespace, results: dict[str, int]) -> None:
-    for name, (flags, sql) in QUERIES.items():
-        programs = {"SQL": BINARY, "flags": BINARY, **({"other flags": options.other} if options.other else {})}
-        rates: dict[str, list[float]] = {kind: [] for kind in programs}
+def measure_rates(world: World, options: argparse.Namespace, results: dict[str, int]) -> None:
+    for name, words in QUERIES.items():
+        rates = []
         for _ in range(options.rounds):
-            for kind, program in programs.items():
-                target = f"out{time.monotonic_ns()}"
-                words = (["sql", *(word.format(target) for word in sql)] if kind == "SQL"
-                         else ["streams", "run", target, "--from", "orders", "--to", target, *flags])
-                rates[kind].append(options.records / cpu_seconds(world, [program, *words], target, results[name]))
-        base = statistics.median(rates["other flags" if options.other else "flags"])
-        for kind, each in rates.items():
-            middle = statistics.median(each)
-            print(f"{name:13} {kind:12} {middle:9,.0f} records per CPU second ({min(each):,.0f} to {max(each):,.0f})  {middle / base:.2f}")
+            target = f"out{time.monotonic_ns()}"
+            command = [BINARY, "sql", *(word.format(target) for word in words)]
+            rates.append(options.records / cpu_seconds(world, command, target, results[name]))
+        print(f"{name:13} {statistics.median(rates):9,.0f} records per CPU second ({min(rates):,.0f} to {max(rates):,.0f})")
 
 
 def compare_builds(world: World, options: argparse.Namespace, results: dict[str, int]) -> None:
     world.ok("topic", "create", "shops", "-c", "cleanup.policy=compact")
     shops = "".join(json.dumps({"name": f"shop-{i}", "land": f"land-{i % 10}"}) + "\n" for i in range(SHOPS))
     world.ok("produce", "shops", "--key-field", "name", stdin=shops.encode())
-    cases = {name: (sql, results[name]) for name, (_, sql) in QUERIES.items()}
+    cases = {name: (sql, results[name]) for name, sql in QUERIES.items()}
     for name, select in TABLE_QUERIES.items():
         cases[name] = (["INSERT INTO {} " + select], options.records)
     for name, (words, count) in cases.items():
@@ -141,7 +133,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, allow_abbrev=False)
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--records", type=int, default=1_000_000)
-    parser.add_argument("--other", metavar="PESSOA", help="another build, whose flags are the base of the ratios")
+    parser.add_argument("--other", metavar="PESSOA", help="another build, for --selects")
     parser.add_argument("--builds", metavar="PESSOA", help="instead, compare SQL over streams and tables with that of another build")
     parser.add_argument("--memory", type=int, metavar="MIB", help="measure oversized queries instead; needs GNU time")
     parser.add_argument("--selects", action="store_true", help="compare queries that end with DuckDB, and with --other")
@@ -160,7 +152,7 @@ def main() -> None:
         elif options.builds:
             compare_builds(world, options, results)
         else:
-            compare(world, options, results)
+            measure_rates(world, options, results)
 
 
 if __name__ == "__main__":

@@ -18,7 +18,7 @@ ROUNDS = int(os.environ.get("PESSOA_BACKUP_ROUNDS", "3"))
 SLOW_SECONDS = 32  # streams trim their topics three times meanwhile
 PRICES = 50
 BANK = Path(__file__).parent.parent / "chaos" / "bank_librdkafka.py"
-TALLY = ("tally", "--from", "visits", "--to", "totals", "--key", "value->>'page'", "--count", "n")
+TALLY = ("--name", "tally", "INSERT INTO totals SELECT page AS _key, count(*) AS n FROM visits GROUP BY page")
 
 
 class BusyCluster(BackupWorld):

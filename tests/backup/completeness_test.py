@@ -149,7 +149,7 @@ class Completeness(BackupWorld):
     def test_stream_applications_are_named(self):
         self.ok("topic", "create", "clicks", "-p", "1")
         self.produce("clicks", [{"page": 1}], "-k", "home")
-        worker = self.worker("tally", "--from", "clicks", "--to", "totals", "--count", "n")
+        worker = self.worker("--name", "tally", "INSERT INTO totals SELECT _key AS _key, count(*) AS n FROM clicks GROUP BY _key")
         self.read("totals", 1)
         self.assert_note(self.back_up(), "stream application tally was running")
         self.assertEqual(worker.stop(), 0)

@@ -10,7 +10,7 @@ from connect_world import toml_text
 from tier import long_test
 from world import BINARY
 
-TALLY = ("tally", "--from", "clicks", "--to", "totals", "--key", "value->>'page'", "--count", "n")
+TALLY = ("--name", "tally", "INSERT INTO totals SELECT page AS _key, count(*) AS n FROM clicks GROUP BY page")
 
 
 class Applications(BackupWorld):
@@ -59,7 +59,7 @@ class Applications(BackupWorld):
         self.back_up()
         self.restore_elsewhere("--topic", "clicks", "--topic", "totals")
         for _ in range(2):
-            self.fails(1, "were restored without its state", "streams", "run", *TALLY)
+            self.fails(1, "were restored without its state", "sql", *TALLY)
         self.ok("restore", self.directory, "--topic", "tally.*")
         self.click(1)
         self.worker(*TALLY)
@@ -73,7 +73,7 @@ class Applications(BackupWorld):
         self.assertEqual(worker.stop(), 0)
         self.back_up("--topic", "clicks")
         self.assert_note(self.restore_elsewhere(), "saved by different runs")
-        self.fails(1, "topics tally.topology and clicks were not restored from the same backup", "streams", "run", *TALLY)
+        self.fails(1, "topics tally.topology and clicks were not restored from the same backup", "sql", *TALLY)
 
     @long_test
     def test_an_application_refuses_an_input_that_was_restored_alone(self):
@@ -83,7 +83,7 @@ class Applications(BackupWorld):
         self.await_total(5)
         self.assertEqual(worker.stop(), 0)
         self.restore_in_place("clicks")
-        self.fails(1, "topics tally.topology and clicks were not restored from the same backup", "streams", "run", *TALLY)
+        self.fails(1, "topics tally.topology and clicks were not restored from the same backup", "sql", *TALLY)
 
     @long_test
     def test_an_application_refuses_state_that_was_restored_again_beside_a_used_input(self):
@@ -96,14 +96,14 @@ class Applications(BackupWorld):
         self.assertEqual(worker.stop(), 0)
         own = [topic["name"] for topic in self.manifest()["backup"]["topics"] if topic["name"].startswith("tally.")]
         self.assert_note(self.restore_in_place(*own), "topic clicks has been used since it was restored")
-        self.fails(1, "were not restored from the same backup", "streams", "run", *TALLY)
+        self.fails(1, "were not restored from the same backup", "sql", *TALLY)
 
     def test_an_application_goes_on_when_its_missing_topics_are_restored_later(self):
         self.assertEqual(self.count_three_clicks().stop(), 0)
         self.back_up()
         self.assert_note(self.restore_elsewhere("--topic", "clicks", "--topic", "totals"), "tally gets its offsets without its state")
         self.ok("restore", self.directory, "--topic", "tally.topology")
-        self.fails(1, "(?s)is missing.*restore it from the same backup", "streams", "run", *TALLY)
+        self.fails(1, "(?s)is missing.*restore it from the same backup", "sql", *TALLY)
         self.ok("restore", self.directory)
         self.click(2)
         self.worker(*TALLY)
@@ -114,8 +114,11 @@ class Applications(BackupWorld):
         self.assertEqual(self.count_three_clicks().stop(), 0)
         self.back_up()
         self.restore_elsewhere("--topic", "clicks")
+        self.fails(1, "were restored without its state", "sql", *TALLY)
+        self.ok("group", "seek", "tally", "--topic", "clicks", "--to", "1")
         worker = self.worker(*TALLY)
-        self.until(lambda: "has offsets in the restored topic clicks and no state" in worker.log(), "the worker warns")
+        self.until(lambda: "has no state, and begins at its group's offsets in the restored topic clicks" in worker.log(),
+                   "the worker warns")
 
 
 class Connectors(BackupWorld):

@@ -16,9 +16,9 @@ from datetime import datetime, timezone
 from pathlib import Path
 
 LINE = re.compile(rb"(\d{6} \d{4})\d\d \d+ ([A-Z]+) ")
-REST = "ltrim(substr(value, 15), '0123456789 ')"
-LEVEL = f"substr({REST}, 1, instr({REST}, ' ') - 1)"
-TIME = "printf('20%.2s-%.2s-%.2sT%.2s:%.2s:%.2sZ', " + ", ".join(f"substr(value, {at})" for at in (1, 3, 5, 8, 10, 12)) + ")"
+COUNTS = """INSERT INTO "log-counts"
+            SELECT split_part(_value, ' ', 4) AS _key, extract(epoch FROM window_start)::bigint * 1000 AS start, count(*) AS lines FROM log
+            GROUP BY 1, tumble(to_timestamp('20' || substring(_value, 1, 13), 'YYYYMMDD HH24MISS'), '1 minute')"""
 PATIENCE = 60
 
 
@@ -45,9 +45,8 @@ def main(pessoa: str, path: str) -> int:
     for topic in ("log", "log-counts"):
         run("topic", "create", topic, "-p", "4")
     with ExitStack() as cleanup:
-        command = [pessoa, "streams", "run", "log-counts", "--from", "log", "--to", "log-counts", "--key", LEVEL, "--time", TIME,
-                   "--window", "1m", "--grace", "7d", "--count", "lines", "--emit", "updates", "--client-config", "session.timeout.ms=1000",
-                   "--state-dir", cleanup.enter_context(tempfile.TemporaryDirectory())]
+        command = [pessoa, "sql", "--name", "log-counts", COUNTS, "--grace", "7d", "--emit", "updates",
+                   "--client-config", "session.timeout.ms=1000", "--state-dir", cleanup.enter_context(tempfile.TemporaryDirectory())]
         workers = [cleanup.enter_context(subprocess.Popen(command, stderr=subprocess.DEVNULL)) for _ in range(2)]
         for worker in workers:
             cleanup.callback(worker.kill)

@@ -25,8 +25,12 @@ from supervised import Worker, check_restarts
 PARTITIONS, KEYS = 6, 50
 WINDOW_MS, GRACE_MS, SESSION_SECONDS = 1000, 500, 2
 RECORDS_PER_TICK, TICK_SECONDS = 10, 0.01
-APPLICATIONS: dict[str, list[str]] = {
-    "totals": [], "windows": ["--time", "value->>'at'", "--window", f"{WINDOW_MS}ms", "--grace", f"{GRACE_MS}ms"]}
+START_MS = 1_767_607_200_000
+TOTALS = "count(*) AS n, sum(amount) AS sum FROM events GROUP BY key"
+BOUNDS = 'extract(epoch FROM window_start)::bigint * 1000 AS start, extract(epoch FROM window_end)::bigint * 1000 AS "end"'
+APPLICATIONS = {
+    "totals": [f"INSERT INTO totals SELECT key AS _key, {TOTALS}"],
+    "windows": [f"INSERT INTO windows SELECT key AS _key, {BOUNDS}, {TOTALS}, tumble(at, '{WINDOW_MS} ms')", "--grace", f"{GRACE_MS}ms"]}
 
 
 class Run:
@@ -37,7 +41,6 @@ class Run:
         for topic in ("events", *APPLICATIONS):
             self.cluster.create_topic(topic, PARTITIONS)
         self.events: list[dict[str, int]] = []
-        self.final_totals: dict[str, dict[str, int]] = {}
         self.faults: Counter[str] = Counter()
         self.feeder = self.spawn("produce", "events", "-f", "%p %v\n", "--delivery-timeout", "1d", stdin=subprocess.PIPE)
         self.seen: dict[str, list[tuple[float, str, str]]] = {name: [] for name in APPLICATIONS}
@@ -48,8 +51,7 @@ class Run:
 
     def start_worker(self, name: str, number: int) -> Worker:
         worker = Worker(self.cluster.command(
-            "streams", "run", name, "--from", "events", "--to", name, "--key", "value->>'key'", "--count", "n",
-            "--sum", "sum=value->>'amount'", *APPLICATIONS[name], "--state-dir", str(self.root / f"state-{name}-{number}"),
+            "sql", "--name", name, *APPLICATIONS[name], "--state-dir", str(self.root / f"state-{name}-{number}"),
             "--client-config", f"session.timeout.ms={SESSION_SECONDS * 1000}"), self.root / f"{name}-{number}.log")
         self.cleanup.callback(worker.kill)
         return worker
@@ -70,7 +72,7 @@ class Run:
 
     def feed(self, stop: threading.Event, choice: random.Random) -> None:
         assert self.feeder.stdin is not None
-        now = GRACE_MS
+        now = START_MS + GRACE_MS
 
         def write(partition: int, key: int, at: int) -> None:
             assert self.feeder.stdin is not None
@@ -100,6 +102,9 @@ class Run:
                 return
             time.sleep(0.1)
 
+    def latest_totals(self) -> dict[str, dict[str, int]]:
+        return {key: json.loads(value) for _, key, value in self.seen["totals"][:]}
+
     def measure_takeover(self) -> float:
         """From a worker's kill until every key has a result for an event that came later."""
         until(lambda: self.cluster.ask("streams", "describe", "totals")[1].startswith("totals: 3 workers, Stable"), "three workers run")
@@ -109,7 +114,7 @@ class Run:
         counted = Counter(str(event["key"]) for event in self.events[:])
 
         def caught_up() -> bool:
-            return Counter(key for _, key, _ in self.seen["totals"][:]) > counted + Counter(counted.keys())
+            return Counter({key: total["n"] for key, total in self.latest_totals().items()}) > counted + Counter(counted.keys())
 
         until(caught_up, "the others take over")
         return time.monotonic() - killed
@@ -136,8 +141,8 @@ class Run:
         self.cluster.await_health("events")
         self.wait(choice.uniform(1, 4))
 
-    def expected(self) -> dict[str, Counter[tuple[str, str]]]:
-        """Each count of a key once, with the final sums; and each window once."""
+    def expected(self) -> tuple[dict[str, dict[str, int]], Counter[tuple[str, str]]]:
+        """The final totals, and each window once."""
         counts, sums = Counter[int](), Counter[int]()
         window_counts, window_sums = Counter[tuple[int, int]](), Counter[tuple[int, int]]()
         for event in self.events:
@@ -147,33 +152,35 @@ class Run:
                 window = (event["key"], event["at"] // WINDOW_MS * WINDOW_MS)
                 window_counts[window] += 1
                 window_sums[window] += event["amount"]
-        self.final_totals = {str(key): {"n": counts[key], "sum": sums[key]} for key in counts}
-        return {"totals": Counter((str(key), str(n)) for key, count in counts.items() for n in range(1, count + 1)),
-                "windows": Counter((str(key), f'{{"start":{start},"end":{start + WINDOW_MS},"n":{n},"sum":{window_sums[key, start]}}}')
-                                   for (key, start), n in window_counts.items())}
+        return ({str(key): {"n": counts[key], "sum": sums[key]} for key in counts},
+                Counter((str(key), f'{{"start":{start},"end":{start + WINDOW_MS},"n":{n},"sum":{window_sums[key, start]}}}')
+                        for (key, start), n in window_counts.items()))
 
     def judge(self) -> None:
-        expected = self.expected()
+        totals, windows = self.expected()
 
         def complete() -> bool:
             self.wait(0)
-            return all(len(self.seen[name]) >= expected[name].total() for name in APPLICATIONS)
+            counted = sum(total["n"] for total in self.latest_totals().values())
+            return counted >= len(self.events) and len(self.seen["windows"]) >= windows.total()
 
         try:
             until(complete, "all results are there")
         except Trouble as trouble:
             print(trouble, file=sys.stderr)
         self.wait(1)
-        found = {"totals": Counter((key, str(json.loads(value)["n"])) for _, key, value in self.seen["totals"]),
-                 "windows": Counter((key, value) for _, key, value in self.seen["windows"])}
-        for name in APPLICATIONS:
-            if found[name] != expected[name]:
-                raise Trouble(f"{name}: too many {list(found[name] - expected[name])[:5]}, "
-                              f"missing {list(expected[name] - found[name])[:5]}")
-        if {key: json.loads(value) for _, key, value in self.seen["totals"]} != self.final_totals:
-            raise Trouble("the final sums are wrong")
-        print(f"{len(self.events)} events; {found['totals'].total()} totals and {found['windows'].total()} windows equal the batch "
-              f"computation; {dict(self.faults)}")
+        if (found := Counter((key, value) for _, key, value in self.seen["windows"])) != windows:
+            raise Trouble(f"windows: too many {list(found - windows)[:5]}, missing {list(windows - found)[:5]}")
+        counts: dict[str, int] = {}
+        for _, key, value in self.seen["totals"]:  # a commit writes one result for each key that has got events
+            if (count := json.loads(value)["n"]) <= counts.get(key, 0):
+                raise Trouble(f"totals: key {key} has the count {count} after {counts.get(key, 0)}")
+            counts[key] = count
+        if (latest := self.latest_totals()) != totals:
+            wrong = [(key, latest.get(key), totals.get(key)) for key in latest | totals if latest.get(key) != totals.get(key)]
+            raise Trouble(f"totals: found and expected {wrong[:5]}")
+        print(f"{len(self.events)} events; {len(totals)} totals and {windows.total()} windows equal the batch computation; "
+              f"{dict(self.faults)}")
         check_restarts(self.workers.values(), self.faults)
 
     def run(self, seconds: float, seed: int) -> None:

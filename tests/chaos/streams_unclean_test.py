@@ -12,7 +12,7 @@ from disks import Run, Scenario, expect, main
 from scaling_test import by_id
 
 
-def lose_input(run: Run, count: int, pauses: bool, *flags: str) -> None:
+def lose_input(run: Run, count: int, pauses: bool, select: str = "SELECT _value AS _value FROM pair") -> None:
     """The worker stands at offset 20, the log goes back to 10, and gets `count` new records."""
     def produce(name: str, number: int) -> None:
         run.must("produce", "pair", stdin="".join(f"{name} {each}\n" for each in range(number)))
@@ -29,7 +29,7 @@ def lose_input(run: Run, count: int, pauses: bool, *flags: str) -> None:
     run.must("topic", "move", "pair", "-p", "0", "--to", "3,2")
     run.must("cluster", "moves", "-w")
     produce("kept", 10)
-    command = ("streams", "run", "app", "--from", "pair", "--to", "out", *flags)
+    command = ("sql", "--name", "app", f"INSERT INTO out {select}")
     log = Path(run.cluster.root, "worker.log")
     with log.open("wb") as file:
         worker = subprocess.Popen([*DIES_WITH_US, *run.cluster.command(*command)], stdout=file, stderr=file, env=environment())
@@ -81,7 +81,7 @@ def longer_log(run: Run) -> None:
 
 
 def aggregate(run: Run) -> None:
-    lose_input(run, 15, True, "--key", "value", "--count", "n")
+    lose_input(run, 15, True, "SELECT _value AS _key, count(*) AS n FROM pair GROUP BY _value")
 
 
 if __name__ == "__main__":

@@ -182,7 +182,7 @@ class Steps(CommandWorld, Releases):
         node = self.start_old("data")
         self.old("topic", "create", "timed", "-c", "index.due=true")
         send()
-        self.background("streams", "run", "new", "--from", "timed", "--to", "by-new")
+        self.background("sql", "--name", "new", 'INSERT INTO "by-new" SELECT * FROM timed')
         self.until(lambda: self.run_command("consume", "by-new", "-e").out == b"{}\n")
         self.upgrade(node, "data")
         send()

@@ -152,7 +152,7 @@ class Safety(CaptureWorld):
                          [("id", "integer", "integer"), ("c", "code", "character varying(3)"), ("m", "mood", "text"),
                           ("n", "numeric(5,2)", "numeric(5,2)")])
         self.assertEqual(stored["former_columns"], ["v"])
-        self.check_finds({**self.source(value="'{}'"), **self.sink(source="shop")}, "has not described")
+        self.check_finds({**self.source(select="'{}' AS _value"), **self.sink(source="shop")}, "has not described")
 
 
 class DiskCopy(CaptureWorld):

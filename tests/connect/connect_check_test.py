@@ -104,11 +104,6 @@ class Check(SinkWorld):
         self.ok("connect", "run", *as_app, "-e")
         self.assertEqual(self.sql("TABLE t"), ["1"])
 
-    def test_key_that_reads_the_value_gets_a_warning(self):
-        self.sql("CREATE TABLE t (id int PRIMARY KEY, value int)")
-        self.assertIn("key expression reads value", self.check(self.source(key="VALUE->>'id'"), 0))
-        self.assertNotIn("key expression", self.check(self.source(key="key->>'value' -- value"), 0))
-
     def test_topics_are_compared_with_those_of_the_sources(self):
         self.sql("CREATE TABLE t (id int PRIMARY KEY); CREATE TABLE copy (LIKE t)")
         said = self.check({**self.source(), **self.source("twin"), **self.sink(topics=["shop.t", "shop.tt"], table="copy")})

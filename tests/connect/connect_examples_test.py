@@ -1,5 +1,6 @@
 """examples/own_connector.cpp, built against the installed package; and the files of examples/connect."""
 import os
+import re
 import subprocess
 import unittest
 from pathlib import Path
@@ -12,7 +13,14 @@ FILES = Path(os.environ.get("PESSOA_EXAMPLE_SOURCES", Path(__file__).resolve().p
 
 class Examples(ConnectWorld):
     def test_own_connectors_move_records_once(self):
-        command = [Path(os.environ["PESSOA_EXAMPLES"], "own_connector"), "run", FILES / "own.toml", "-e"]
+        program, file = Path(os.environ["PESSOA_EXAMPLES"], "own_connector"), FILES / "own.toml"
+        upgraded, has_where = re.subn("(?m)^where = .*", 'select = "* WHERE _value::int % 250 = 0"', file.read_text())
+        if has_where:  # the file of an earlier release
+            refused = subprocess.run([program, "run", file, "-e"], env=self.env, capture_output=True, text=True, timeout=PATIENCE)
+            self.assertEqual((refused.returncode, "where is replaced by SQL" in refused.stderr), (2, True), refused.stderr)
+            file = Path(self.path("own.toml"))
+            file.write_text(upgraded)
+        command = [program, "run", file, "-e"]
         printed = [subprocess.run(command, env=self.env, stdout=subprocess.PIPE, check=True, timeout=PATIENCE).stdout for _ in range(2)]
         self.assertEqual(printed, [b"0\n250\n500\n750\n", b""])
         self.assertEqual(self.values("numbers"), [str(n) for n in range(1000)])

@@ -126,10 +126,10 @@ class Files(ConnectWorld):
         self.assertEqual(first["headers"]["pessoa.origin"], f"{self.log}, byte 2")
         self.assertIn("the limit is", second["headers"]["pessoa.reason"])
 
-    def test_expressions_filter_and_change_records(self):
+    def test_select_filters_and_changes_records(self):
         self.log.write_text('{"id":1,"level":"error"}\n{"id":2,"level":"info"}\nnot json\n{"id":3,"level":"error"}\n')
-        said = self.catch_up({**self.source(where="value->>'level' = 'error'", key="value->>'id'", on_bad_record="skip"),
-                              **self.sink(format="values", value="'#' || key")})
+        said = self.catch_up({**self.source(select="*, id AS _key WHERE level = 'error'", on_bad_record="skip"),
+                              **self.sink(format="values", select="'#' || _key AS _value")})
         self.assertIn("logs: 2 records written, 1 filtered out, 1 bad", said)
         self.assertEqual(self.archived(), ["#1", "#3"])
 
@@ -276,7 +276,7 @@ class Files(ConnectWorld):
                                 ({'source."a.b"': {"type": "file"}}, "cannot be a connector's name"),
                                 ({"sources.a": {"type": "file"}}, r"\[source.NAME\]"),
                                 (self.source(topic="a b"), "topic is wrong"),
-                                (self.source(where="1; DROP"), "where is no expression"),
+                                (self.source(select="1; DROP"), "select is refused"),
                                 (self.source(on_bad_record="ignore"), "stop, skip, dead-letter"),
                                 (self.sink(object_age=60), "with its unit"),
                                 ({"sink.a": {**http, "user": "u", "password": "hunter2"}}, "must be a secret"),

@@ -103,8 +103,8 @@ class Files(ThreeNodes):
 class Changelog(ThreeNodes):
     def start_counting(self):
         """On a new machine."""
-        return self.spawn([BINARY, "streams", "run", "tally", "--from", "clicks", "--to", "totals", "--count", "n", "--no-repartition",
-                           "--state-dir", self.path(f"state-{len(self.workers)}")])
+        return self.spawn([BINARY, "sql", "--name", "tally", "--state-dir", self.path(f"state-{len(self.workers)}"),
+                           "INSERT INTO totals SELECT _key AS _key, count(*) AS n FROM clicks GROUP BY _key"])
 
     def count(self, results):
         self.put_records("clicks", ("home", "1"))
@@ -127,7 +127,7 @@ class Changelog(ThreeNodes):
         for _ in range(2):
             worker = self.start_counting()
             self.assertNotEqual(worker.process.wait(PATIENCE), 0)
-            self.assertIn("has lost changes, so the state lacks records of clicks-0 before offset 2", worker.log())
+            self.assertIn("has lost changes, so the state lacks records of tally.groups.repartition-0 before offset 4", worker.log())
         seek = shlex.split(re.search(r"pessoa (group seek .*)", worker.log())[1])
         self.until(lambda: self.run_command(*seek).status == 0, "the group is empty")
         self.count(3)

@@ -136,43 +136,38 @@ class Migrations(CaptureWorld):
         self.assertEqual(self.after("ALTER TYPE mood RENAME VALUE 'sad' TO 'blue'")[0], {"id": 1, "v": 10, "m": "blue"})
         self.assertEqual(self.after("ALTER TABLE t ALTER g DROP EXPRESSION")[0], {"id": 1, "v": 10, "m": "blue", "g": 2})
 
+    def start_over(self):
+        self.await_free_slot()
+        self.ok("topic", "delete", "shop.t", "--yes")
+        self.ok("connect", "reset", self.config(self.source()), "shop", "--yes")
+
     @long_test
-    def test_truncate_under_snapshot_with_expressions(self):
-        settings = {"truncate": "snapshot", "key": "'k' || (key->>'id')", "where": "value->>'v' < 50", "topic": "keyed", "shared": True}
-        self.assertIn("a row that changes and stops matching is not deleted", self.catch_up(self.source(**settings)))
+    def test_truncate_under_snapshot_with_select(self):
+        self.start_over()
+        settings = {"truncate": "snapshot", "select": "*, 'k' || _key.id AS _key WHERE v < 50", "topic": "keyed", "shared": True}
+        self.catch_up(self.source(**settings))
         self.put_records("keyed", ("foreign", '{"id":99}'))
-        self.after("TRUNCATE t; INSERT INTO t VALUES (2, 60), (3, 30)", **settings)
+        self.sql("TRUNCATE t; INSERT INTO t VALUES (2, 60), (3, 30)")
+        self.catch_up(self.source(**settings))
         self.assertEqual(self.ids("keyed"), [3, 99])
 
-    def test_delete_unmatched_removes_a_row_that_stops_matching(self):
-        where = {"where": "value->>'v' < 50"}
-        self.assertIn("set delete_unmatched = true", self.catch_up(self.sink(**where)))
+    def test_a_new_filter_removes_the_rows_that_have_stopped_matching(self):
+        select = "* WHERE v < 50"
+        self.catch_up(self.sink(select=select))
         self.after("UPDATE t SET v = 60 WHERE id = 1")
-        self.assertNotIn("warning", self.catch_up(self.sink(**where, delete_unmatched=True)))
+        self.assertNotIn("warning", self.catch_up(self.sink(select=select)))
         self.assertEqual(self.sql("SELECT id FROM copy"), ["2"])
-        self.after("UPDATE t SET v = 70 WHERE id = 2; INSERT INTO t VALUES (3, 30)", **where, delete_unmatched=True)
+        self.after("UPDATE t SET v = 70 WHERE id = 2; INSERT INTO t VALUES (3, 30)", select=select)
         self.assertEqual(self.ids(), [1, 3])
-        self.request_snapshot(self.source(**where, delete_unmatched=True))
-        self.catch_up(self.source(**where, delete_unmatched=True))
+        self.request_snapshot(self.source(select=select))
+        self.catch_up(self.source(select=select))
         self.assertEqual(self.ids(), [3])
-        self.catch_up(self.sink(**where, delete_unmatched=True))
+        self.catch_up(self.sink(select=select))
         self.assertEqual(self.sql("SELECT id FROM copy"), ["3"])
 
-        files = {"type": "file", "topics": ["shop.t"], "directory": self.path(""), "repeated_rows": "keep", **where}
-        self.assertIn("stops matching is not deleted", self.catch_up({"sink.files": files}))
-        self.assertNotIn("not deleted", self.catch_up({"sink.files": {**files, "where": "key->>'id' < 50"}}))
-        for sections, reason in (({"sink.files": {**files, "delete_unmatched": True}}, "only appends"),
-                                 (self.sink(delete_unmatched=True), "needs where"),
-                                 (self.sink(**where, delete_unmatched=True, key="key"), "leave out key")):
-            self.fails(2, reason, "connect", "run", self.config(sections), "-e")
-
-    def test_a_key_from_the_value_makes_tombstones_bad_records(self):
-        self.ok("topic", "delete", "shop.t", "--yes")
-        self.catch_up(self.source(key="value->>'id'"))
-        self.sql("DELETE FROM t WHERE id = 1; INSERT INTO t VALUES (3, 30)")
-        self.is_blocked(self.source(key="value->>'id'"), "bad record .* has no key")
-        self.assertIn("1 bad", self.catch_up(self.source(key="value->>'id'", on_bad_record="skip")))
-        self.assertEqual(self.ids(), [1, 2, 3])
+    def test_a_key_from_the_value_blocks_because_tombstones_would_lack_it(self):
+        self.start_over()
+        self.is_blocked(self.source(select="*, id AS _key", on_bad_record="skip"), "from more than _key")
 
     def test_another_replica_identity(self):
         self.sql("""ALTER TABLE t ALTER v SET NOT NULL; CREATE UNIQUE INDEX by_v ON t (v); ALTER TABLE t REPLICA IDENTITY USING INDEX by_v;

@@ -74,14 +74,14 @@ class Files(KilledSinks, SinkHistory):
 
     @long_test
     def test_reset_after_a_change_of_leader_with_a_filter_and_deleted_records(self):
-        where = "value->>'id' % 2 = 0"
-        self.write(0, where=where)
+        select = "* WHERE id % 2 = 0"
+        self.write(0, select=select)
         self.change_leader()
-        self.write(2, 4, 5, 6, where=where)
-        self.write(7, where=where)
+        self.write(2, 4, 5, 6, select=select)
+        self.write(7, select=select)
         self.delete_records("shop.t", 2)
         self.reset()
-        self.write(8, where=where)
+        self.write(8, select=select)
         self.assertEqual(self.copied(), [0, 2, 4, 6, 8])
 
     def test_check_finds_a_group_beyond_the_end_of_its_epoch_and_its_remedy_works(self):
@@ -115,7 +115,7 @@ class Bucket(SinkHistory):
 
         def write(value, **more):
             self.produce("logs", [value])
-            sink = {"sink.lake": {**server.settings(self.path("secret")), "topics": ["logs"], "where": "value <> 'dull'", **more}}
+            sink = {"sink.lake": {**server.settings(self.path("secret")), "topics": ["logs"], "select": "* WHERE _value <> 'dull'", **more}}
             self.catch_up(sink)
             return sink
         write("a")

@@ -1,5 +1,6 @@
 """Readers that count or append, when the PostgreSQL source takes a new snapshot."""
 import json
+import re
 import unittest
 from pathlib import Path
 
@@ -8,7 +9,9 @@ from tier import long_test
 from world import BINARY, PATIENCE
 
 TOTAL = "SELECT sum(v) FROM changes(shop.t)"
-STREAM = ("streams", "run", "sum", "--from", "shop.t", "-e", "--key", "'all'", "--sum", "v=value->>'v'")
+SUMS = "SELECT 'all' AS _key, sum(v) AS v FROM changes(shop.t)"
+FOLLOW = ("sql", "--follow", SUMS)
+REPEAT = "offset .*a new snapshot has sent this row again"
 WORK = ("queue", "work", "mailer", "--from", "shop.t", "-e")
 
 
@@ -48,7 +51,7 @@ class Repeats(CaptureWorld):
         self.assertEqual(self.snapshot("--all-rows")[3:], [(1, "again"), (2, "again")])
         self.ok("topic", "delete", "shop.t", "--yes")
         self.assertEqual(self.snapshot(), [(1, "maybe-again"), (2, "maybe-again")])
-        self.fails(1, "may have sent", *STREAM, "--repeated-rows", "skip")
+        self.fails(1, "may have sent", *FOLLOW)
         self.fails(1, "may have sent", "sql", TOTAL + " WHERE header('again') IS NULL")
         self.assertEqual(self.total(" WHERE (header('maybe-again') IS NULL OR true)"), 31)
 
@@ -69,7 +72,13 @@ class Repeats(CaptureWorld):
         self.catch_up(self.source())
 
     def worker_for_sums(self):
-        return self.spawn([BINARY, *(word for word in STREAM if word != "-e"), "--to", "sums"])
+        return self.spawn([BINARY, "sql", f"INSERT INTO sums {SUMS}"])
+
+    def follow_until(self, total, statement=SUMS, *flags):
+        follower = self.spawn([BINARY, "sql", "--follow", statement, *flags])
+        self.until(lambda: f'all\t{{"v":{total}}}' in follower.log(), f"the sum is {total}")
+        self.assertEqual(follower.stop(), 0)
+        self.assertEqual(re.findall(r'all\t{"v":(\d+)}', follower.log())[-1], str(total))
 
     def log_sink(self, condition="", **more):
         return self.sink(table="log", select='*, NULL AS _key FROM changes("shop.t")' + condition, **more)
@@ -95,9 +104,7 @@ class Repeats(CaptureWorld):
         self.assertEqual(sum("again" in each["headers"] for each in self.records("shop.t")), 6)
         self.assertEqual(self.sql("SELECT id FROM log ORDER BY 1"), ["1", "2", "3", "4"])
         self.assertEqual(self.written_ids(), [1, 2, 3, 4])
-        preview = self.ok(*STREAM, "--client-config", "group.id=of-the-profile")
-        self.assertEqual(preview.out.split()[-1], b'{"v":61}')
-        self.assertEqual(preview.err.count(b"the aggregates keep the old ones"), 2)
+        self.follow_until(61, SUMS, "--client-config", "group.id=of-the-profile")
         self.until(lambda: self.read("sums", 1)[-1][1] == '{"v":61}', "the worker's sum")
 
     @long_test
@@ -106,7 +113,7 @@ class Repeats(CaptureWorld):
         self.sql("ALTER TABLE t ADD w int DEFAULT 7")
         self.catch_up(self.source())
         self.until(lambda: len(self.records("shop.t")) == 2, "the compaction")
-        self.fails(1, "no earlier record", *STREAM)
+        self.fails(1, REPEAT, *FOLLOW)
         self.assertEqual(self.worker_for_sums().process.wait(PATIENCE), 1)
         self.is_blocked(self.file_sink(), "no earlier record")
         self.is_blocked(self.log_sink(), "no earlier record")
@@ -117,7 +124,7 @@ class Repeats(CaptureWorld):
     def test_an_update_that_was_missed_together_with_a_migration_is_not_skipped(self):
         self.lose_slot("UPDATE t SET v = 21 WHERE id = 2; ALTER TABLE t ADD w int DEFAULT 7")
         self.assertIn((2, "maybe-again"), self.snapshot())
-        self.fails(1, "may have sent", *STREAM, "--repeated-rows", "skip")
+        self.fails(1, "may have sent", *FOLLOW)
         self.is_blocked(self.file_sink(), "may have sent")
         self.assertEqual(self.written_ids(), [1, 2])
 
@@ -125,28 +132,25 @@ class Repeats(CaptureWorld):
     def test_after_a_migration_readers_follow_their_setting(self):
         self.assertEqual(self.jobs(), [1, 2])
         self.migrate()
-        repeat = "offset .*a new snapshot has sent this row again"
         with self.subTest("SQL"):
-            self.fails(1, repeat, "sql", TOTAL)
-            self.fails(1, repeat, "sql", "INSERT INTO out SELECT id FROM changes(shop.t)")
+            self.fails(1, REPEAT, "sql", TOTAL)
+            self.fails(1, REPEAT, "sql", "INSERT INTO out SELECT id FROM changes(shop.t)")
             self.assertEqual(self.total(" WHERE header('again') IS NULL"), 60)
-        with self.subTest("streams"):
-            self.fails(1, repeat, *STREAM, "--repeated-rows", "stop")
-            self.ok(*STREAM, "--repeated-rows", "stop", "--where", "value->>'w' IS NULL")
-            for policy, total in (("skip", 60), ("keep", 120)):
-                self.assertEqual(self.ok(*STREAM, "--repeated-rows", policy).out.split()[-1], b'{"v":%d}' % total)
+        with self.subTest("continuous aggregates"):
+            for condition, total in ("", 60), (" WHERE header('again') IS NULL", 60), (" WHERE (header('again') IS NULL OR true)", 120):
+                self.follow_until(total, SUMS + condition)
         with self.subTest("queue"):
-            self.assertEqual(json.loads(self.fails(1, repeat, *WORK, "--", "cat").out)["id"], 3)
+            self.assertEqual(json.loads(self.fails(1, REPEAT, *WORK, "--", "cat").out)["id"], 3)
             self.assertEqual(self.jobs("--repeated-rows", "skip"), [])
         with self.subTest("sinks"):
-            self.is_blocked(self.log_sink(repeated_rows="stop"), repeat)
+            self.is_blocked(self.log_sink(repeated_rows="stop"), REPEAT)
             self.catch_up(self.log_sink(repeated_rows="skip"))
             self.assertEqual(self.sql("SELECT id FROM log ORDER BY 1"), ["1", "2", "3"])
 
     @long_test
     def test_readers_stop_if_they_could_not_use_the_earlier_record(self):
         self.migrate()
-        self.fails(1, "no earlier record", *STREAM, "--sum", "w=value->>'w'")
+        self.fails(1, REPEAT, "sql", "--follow", "SELECT sum(v) AS v, sum(w) AS w FROM changes(shop.t)")
         self.is_blocked(self.log_sink(" WHERE w > 0"), "no earlier record")
 
     @long_test
@@ -187,7 +191,7 @@ class Repeats(CaptureWorld):
     def test_a_key_of_several_rows_keeps_its_latest_value(self):
         self.ok("connect", "reset", self.config(self.source()), "shop", "--yes")
         self.ok("topic", "delete", "shop.t", "--yes")
-        source = self.source(key="'all'")
+        source = self.source(select="*, 'all' AS _key")
         self.catch_up(source)
         self.request_snapshot(source)
         self.catch_up(source)

@@ -106,7 +106,10 @@ class Select(CaptureWorld):
                                 (["* FROM shop.t", "*"], "each needs FROM")):
             with self.subTest(select):
                 self.fails(2, pattern, "connect", "check", self.config(self.sink(select=select)))
-        for sections, pattern in ((self.sink(select="*", where="1"), "where cannot be combined with select"),
+        for sections, pattern in ((self.sink(select="*", where="1"), "where is replaced by SQL"),
+                                  (self.source(key="key"), "key is replaced by SQL"),
+                                  (self.source(value="value"), "value is replaced by SQL"),
+                                  (self.sink(delete_unmatched=True), "delete_unmatched is replaced by SQL"),
                                   (self.sink(select="* FROM shop.t", topics=["shop.t", "u"]), "no statement for topic u"),
                                   (self.sink(select="id", source="shop"), r"can only have \* and WHERE"),
                                   (self.sink(select="*", time_zone="Mars"), "time_zone is wrong"),
@@ -115,7 +118,7 @@ class Select(CaptureWorld):
                 self.fails(2, pattern, "connect", "check", self.config(sections))
 
     def test_mistakes_of_copied_text_are_named(self):
-        text = Path(self.config(self.sink(where="value IS NULL"))).read_text()
+        text = Path(self.config(self.sink(select="* WHERE value IS NULL"))).read_text()
         for broken, pattern in ((f"```toml\n{text}```\n", "code fence"),
                                 (text.replace("type = ", "type\u00a0= "), "no-break space"),
                                 (text.replace("type = ", "type =\u00a0"), "no-break space"),
@@ -279,15 +282,16 @@ class Select(CaptureWorld):
         self.assertEqual(self.copied(), ["2|2"])
         self.is_blocked(both(None), "another expression for the key")
 
-    def test_the_setting_key_and_its_translation_go_on_only_with_keys_of_the_same_form(self):
-        for number, settings in enumerate(({"key": "key->>'id'"}, {"select": "*, _key.id AS _key"})):
+    def test_after_a_reset_a_source_goes_on_only_with_keys_of_the_same_form(self):
+        keyed = self.source(select="*, _key.id AS _key")
+        for number in range(2):
             self.sql(f"INSERT INTO t VALUES ({number}, 1)")
+            self.catch_up(keyed)
             self.await_free_slot()
-            self.catch_up(self.source(**settings))
+            self.ok("connect", "reset", self.config(keyed), "shop", "--yes")
         self.sql("INSERT INTO t VALUES (2, 1)")
-        self.await_free_slot()
-        self.is_blocked(self.source(key="key"), "a row would have two keys")
-        self.assertEqual([each["key"] for each in self.records("shop.t")], ["0", "1"])
+        self.is_blocked(self.source(select="*, _key AS _key"), "a row would have two keys")
+        self.assertEqual({each["key"] for each in self.records("shop.t")}, {"0", "1"})
 
     @long_test
     def test_a_computed_primary_key_needs_the_same_key(self):

@@ -49,7 +49,7 @@ class Following(KeysWorld):
             self.librdkafka(topic, KEYS)
         self.start_console().call("POST", "topics/posted/records", [{"key": key, "value": None} for key in KEYS])
         self.ok("produce", "input", "--create", *ROWS, stdin=rows(KEYS, "{}"))
-        self.spawn("streams", "run", "copy", "--from", "input", "--to", "inserted")
+        self.spawn("sql", "INSERT INTO inserted SELECT * FROM input")
         self.until(lambda: len(self.exported("inserted")) == 40, "the query's records")
         for topic in "posted", "inserted":
             self.assertEqual((len(self.exported(topic)), self.split_keys(topic)), (40, []), topic)

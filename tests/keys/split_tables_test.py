@@ -8,7 +8,8 @@ from tier import long_test
 from world import PATIENCE
 
 SPLIT = "(?s)the key '.*' of .* is in partitions .*pessoa topic copy"
-COUNT = ("--count", "n", "--no-repartition")
+# A copy of such a table takes record by record, and is no view.
+RETAINED = ("-c", "cleanup.policy=compact,delete", "-c", "retention.ms=86400000")
 
 
 class SplitWorld(KeysWorld):
@@ -51,10 +52,11 @@ class Copies(SplitWorld):
 
     def test_a_stream_application_does_not_hide_it(self):
         self.split_table("from")
-        for name, flags in ("plain", ()), ("filtered", ("--where", "value->>'v' is not null", "--delete-unmatched")):
-            self.ok("topic", "create", name, "-p", "3", *TABLE)
-            self.fails(1, SPLIT, "streams", "run", name, "--from", "from", "--to", name, *flags)
-        self.work(("streams", "run", "changes", "--from", "from", "--to", "changes"), "changes", 4)
+        for name, condition in ("plain", ""), ("filtered", "WHERE v IS NOT NULL"):
+            self.ok("topic", "create", name, "-p", "3", *RETAINED)
+            self.fails(1, SPLIT, "sql", f'INSERT INTO {name} SELECT * FROM "from" {condition}')
+        self.ok("topic", "create", "versions", "-p", "3")
+        self.work(("sql", 'INSERT INTO versions SELECT * FROM "from"'), "versions", 4)
 
     def test_a_name_alone_makes_no_changelog(self):
         self.split_table("app.price.changelog")
@@ -73,11 +75,11 @@ class Copies(SplitWorld):
 
 
 class Workers(SplitWorld):
-    RUN = ("streams", "run", "app", "--from", "t", "--to", "out", *COUNT)
+    RUN = ("sql", "--name", "app", "INSERT INTO out SELECT length(_value) AS n FROM t")
 
     def stray_behind_many_rows(self):
         """Returns the stray's usual partition."""
-        self.ok("topic", "create", "t", "-p", "2", *TABLE)
+        self.ok("topic", "create", "t", "-p", "2", *RETAINED)
         self.ok("topic", "create", "probe", "-p", "2")
         self.ok("produce", "probe", "-k", "stray", stdin=b"v\n")
         usual, = self.places("probe")["stray"]
@@ -93,7 +95,7 @@ class Workers(SplitWorld):
         self.fails(1, SPLIT, *self.RUN)
 
     def test_a_restart_reads_little_of_the_table_and_still_checks_it(self):
-        self.ok("topic", "create", "t", "-p", "2", *TABLE)
+        self.ok("topic", "create", "t", "-p", "2", *RETAINED)
         self.ok("produce", "t", *ROWS, stdin=rows(KEYS * 20, "v" * 50_000))
         self.work(self.RUN, "out", 400)
         self.ok("produce", "t", *ROWS, stdin=rows(KEYS, "v"))
@@ -105,7 +107,7 @@ class Workers(SplitWorld):
         self.fails(1, SPLIT, *self.RUN)
 
     def test_the_empty_key_is_remembered_after_a_restart(self):
-        self.ok("topic", "create", "t", "-p", "2", *TABLE)
+        self.ok("topic", "create", "t", "-p", "2", *RETAINED)
         for _ in range(2):
             self.ok("produce", "t", *ROWS, stdin=rows(KEYS, "v" * 5000))
         self.put("t", [{"key": "", "value": "v", "partition": 0}])
@@ -116,7 +118,7 @@ class Workers(SplitWorld):
     def test_its_own_topics_are_not_truncated(self):
         self.ok("topic", "create", "t")
         self.ok("produce", "t", *ROWS, stdin=rows(KEYS, "v"))
-        self.work(("streams", "run", "app", "--from", "t", "--to", "out", "--key", "value", "--count", "n"), "out", 20)
+        self.work(("sql", "--name", "app", "INSERT INTO out SELECT _key AS _key, count(*) AS n FROM t GROUP BY _key"), "out", 20)
         own = [name for name in self.ok("topic", "list").out.decode().split() if name.startswith("app.")]
         self.assertEqual({name.split(".")[-1] for name in own} - {"dead"}, {"changelog", "repartition", "topology"})
         for name in set(own) - {"app.dead"}:
@@ -135,26 +137,23 @@ class Workers(SplitWorld):
         for worker in workers:
             self.assertRegex(worker.communicate(timeout=PATIENCE)[1].decode(), SPLIT)
 
-    def test_only_records_that_can_share_a_window_stop_it(self):
+    def test_a_window_counts_a_key_of_two_partitions_once(self):
         self.ok("topic", "create", "t", "-p", "2")
         now = time.time_ns() // 1_000_000
-        windows = (*self.RUN, "--window", "1m", "--grace", "1s", "--emit", "updates")
-        self.put("t", [{"key": "k", "value": "v", "partition": partition, "timestamp": now - age}
-                       for partition, age in ((0, 10 * 86_400_000), (1, 0))])
-        self.work(windows, "out", 2)
-        self.put("t", [{"key": "k", "value": "v", "partition": 0, "timestamp": now}])
-        self.fails(1, SPLIT, *windows)
+        self.put("t", [{"key": "k", "value": "v", "partition": partition, "timestamp": now} for partition in (0, 1)])
+        statement = "INSERT INTO out SELECT _key AS _key, count(*) AS n FROM t GROUP BY _key, tumble(_time, '1 minute')"
+        self.work(("sql", "--grace", "1s", "--emit", "updates", statement), "out", 2)
+        self.assertEqual(self.ok("consume", "out", "-e", "-f", "%k %v\n").out, b'k {"n":1}\nk {"n":2}\n')
 
-    def test_the_remedy_for_two_partitioners_works(self):
+    def test_an_aggregate_merges_the_keys_of_two_partitioners(self):
         for topic in "a", "b":
             self.ok("topic", "create", topic, "-p", "3")
         self.librdkafka("a", KEYS)
         self.ok("produce", "b", *ROWS, stdin=rows(KEYS, "v"))
-        self.fails(1, "(?s)topic copy a NEW --partitioner murmur2, and likewise.*without --no-repartition",
-                   "streams", "run", "first", "--from", "a", "--from", "b", "--to", "out1", *COUNT)
-        for topic in "a", "b":
-            self.ok("topic", "copy", topic, topic + "2", "--partitioner", "murmur2")
-        self.work(("streams", "run", "second", "--from", "a2", "--from", "b2", "--to", "out2", *COUNT), "out2", 40)
+        self.ok("topic", "create", "out", *TABLE)
+        self.spawn("sql", "INSERT INTO out SELECT k AS _key, count(*) AS n "
+                          "FROM (SELECT _key AS k FROM a UNION ALL SELECT _key FROM b) s GROUP BY k")
+        self.until(lambda: self.latest("out") == dict.fromkeys(KEYS, '{"n":2}'), "each key has both records")
 
 
 if __name__ == "__main__":

@@ -124,9 +124,9 @@ class Installed(unittest.TestCase):
         self.assertIn("--public-url", self.at.ok("pessoa", "console", "--help"))
         self.assertIn("pessoa_cluster_healthy", self.at.ok("cat", "/usr/share/pessoa/grafana/pessoa.json"))
 
-    def test_streams_run(self) -> None:
+    def test_sql_runs(self) -> None:
         self.ready()
-        self.assertEqual(self.at.ok("pessoa", "streams", "run", "try", "--from", "first", "--value", "upper(value)", "-e"), "RECORD\n")
+        self.assertEqual(self.at.ok("pessoa", "sql", "--output", "jsonl", 'SELECT upper(_value) AS v FROM "first"'), '{"v":"RECORD"}\n')
 
     def test_the_connect_package_brings_the_connectors_and_a_unit(self) -> None:
         self.assertIn(b"install the package pessoa-connect", self.at.run("pessoa", "connect").stdout)

@@ -208,7 +208,6 @@ READERS = {
     "consume_latest": Reader(command("consume", "{topic}", "--latest"), "waits", "fails", is_table=True),
     "select": Reader(select('changes("{topic}")'), "waits", "fails"),
     "select_table": Reader(select('latest("{topic}")'), "waits", "fails", is_table=True),
-    "preview": Reader(command("streams", "run", "try", "--from", "{topic}", "-e"), "waits", "fails"),
     "bench": Reader(command("bench", "consume", "--topic", "{topic}", "--output", "json", parse=field("records")), "waits", "skips"),
     "queue_retry": Reader(command("queue", "retry", "{queue}", "--output", "json", parse=field("foreign")), "passes", "skips"),
     "schema_import": Reader(command("schema", "import", "--topic", "{topic}", "--dry-run", "--output", "json",
@@ -351,7 +350,7 @@ def test_compaction_that_replaces_unread_records(scene, reader, topic, until):
     check_whole(outcome, [*range(300), *range(350, COUNT), *(range(1300, 1350) if has_successors else [])])
 
 
-@pytest.mark.parametrize("name_of_reader", ["consume", "consume_group", "preview", "until_end"])
+@pytest.mark.parametrize("name_of_reader", ["consume", "consume_group", "select", "until_end"])
 def test_a_reader_ends_although_its_table_is_written_all_the_time(scene, name_of_reader, topic):
     scene.cluster.admin().alter_topic(topic, config={"cleanup.policy": "compact", "max.compaction.lag.ms": 50})
     has_ended = threading.Event()
@@ -445,7 +444,7 @@ def test_a_read_to_the_end_goes_on_when_compaction_has_passed_that_end(scene, to
     assert ("written meanwhile follow" in outcome.said) == ("--latest" not in words)
 
 
-@pytest.mark.parametrize("name_of_reader", ["consume", "consume_group", "preview", "until_end"])
+@pytest.mark.parametrize("name_of_reader", ["consume", "consume_group", "select", "until_end"])
 def test_old_holes_and_markers_do_not_take_a_reader_beyond_its_end(scene, name_of_reader, topic, until):
     """Otherwise a program that writes to the table that it reads would read its own output."""
     with scene.cluster.producer(transactional_id=topic) as producer, producer.transaction():
@@ -501,7 +500,7 @@ def purge(scene, topic, until, offset):
     compact(scene, topic, until, offset)
 
 
-@pytest.mark.parametrize("name_of_reader", ["consume", "consume_group", "consume_latest", "select_table", "preview", "until_end"])
+@pytest.mark.parametrize("name_of_reader", ["consume", "consume_group", "consume_latest", "select", "select_table", "until_end"])
 def test_a_table_whose_unread_tombstone_is_removed_is_not_shown(scene, name_of_reader, topic, until):
     scene.producer.send(topic, None, key="0").result()
     scene.write(topic, [COUNT])

@@ -38,13 +38,13 @@ class FileWorld(ConnectWorld, RegistryWorld):
 
 
 class Sinks(FileWorld):
-    def test_expressions_see_json_and_a_dead_letter_has_the_original_bytes(self):
+    def test_select_sees_json_and_a_dead_letter_has_the_original_bytes(self):
         order, name = self.add_schema("orders-value", ORDER), self.add_schema("orders-key", '"string"')
         bad = [(None, binary(999, 1, "unknown")), (None, binary(order, 1)), (binary(999, "a"), binary(order, 1, "pen"))]
         self.put_records("orders", (binary(name, "a"), binary(order, LARGE, "tea")), (binary(name, "b"), binary(order, 2, "ink")), *bad,
                          ("plain", '{"item":"tea"}'), (binary(name, "a"), None))
-        self.is_blocked(self.sink(where="value->>'item' = 'tea'"), "offset 2: its value cannot be decoded: schema id 999")
-        said = self.catch_up(self.sink(where="value->>'item' = 'tea'", on_bad_record="dead-letter"))
+        self.is_blocked(self.sink(select="* WHERE item = 'tea'"), "offset 2: its value cannot be decoded: schema id 999")
+        said = self.catch_up(self.sink(select="* WHERE item = 'tea'", on_bad_record="dead-letter"))
         self.assertIn("3 bad", said)
         self.assertEqual(self.written(), [("a", f'{{"id":{LARGE},"item":"tea"}}'), ("plain", '{"item":"tea"}'), ("a", None)])
         self.assertEqual(self.stored("connect.out.dead"), [(bytes_of(key), bytes_of(value)) for key, value in bad])
@@ -73,7 +73,7 @@ class Sinks(FileWorld):
         headers = [{"key": "__key_schema_id", "value": binary(name)}, {"key": "__value_schema_id", "value": binary(order)}]
         self.put_records("orders", {"key": "\2a", "value": "\2\6tea", "headers": headers})
         for number, (settings, kept) in enumerate((({}, []), ({"decode": "values"}, ["__key_schema_id"]),
-                                                   ({"decode": False, "key": "'b'"}, ["__value_schema_id"]))):
+                                                   ({"decode": False, "select": "*, 'b' AS _key"}, ["__value_schema_id"]))):
             directory = Path(self.path(f"out{number}"))
             self.catch_up({f"sink.out{number}": self.sink(**settings, directory=str(directory))["sink.out"]})
             [file] = directory.rglob("*.jsonl")
@@ -138,7 +138,7 @@ class Sources(FileWorld):
         bucket = S3StandIn(self.addCleanup).settings(self.path("secret"))
         self.catch_up({"sink.out": {**bucket, "prefix": "p", "topics": "orders"}})
         for copy, settings, kept in (("encoded", {"encode": "orders-value"}, "__key_schema_id"),
-                                     ("keyed", {"key": "'b'"}, "__value_schema_id")):
+                                     ("keyed", {"select": "*, 'b' AS _key"}, "__value_schema_id")):
             self.catch_up({f"source.{copy}": {**bucket, "prefix": "p", "restore": True, "topic": copy, **settings}})
             self.assertEqual(list(self.records(copy)[0]["headers"]), [kept])
 
@@ -159,7 +159,7 @@ class Sources(FileWorld):
         plain = self.source(lines, encode=False, on_bad_record="skip")
         self.assertIn("the connector does not encode", self.checked(plain, 0))
         self.is_blocked(plain, "schema")
-        self.catch_up(self.source(lines, key="value->>'item'", encode_keys="names", on_bad_record="dead-letter"))
+        self.catch_up(self.source(lines, select="*, item AS _key", encode_keys="names", on_bad_record="dead-letter"))
         self.assertEqual(self.stored(), [(framed(name, avro(item)), framed(order, avro(number, item)))
                                          for number, item in ((LARGE, "tea"), (-3, "pen"))])
         [letter] = self.records("connect.in.dead")

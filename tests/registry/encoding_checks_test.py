@@ -44,7 +44,7 @@ class EncodingChecks(RecordsWorld):
     def test_a_new_worker_refuses_also_after_a_restart(self):
         self.add_schema("t-value", timed("timestamp-millis"))
         self.ok("produce", "raw", "--create", stdin=json_lines([{"at": SECONDS}]))
-        run = ("streams", "run", "app", "--from", "raw", "--to", "t", "--encode")
+        run = ("sql", "--name", "app", "--encode", "INSERT INTO t SELECT * FROM raw")
         for command in ("sql", "--encode", "INSERT INTO t SELECT at FROM raw"), run, run:
             self.fails(1, "looks like seconds", *command)
         self.work("t", 1, "sql", "--encode", "INSERT INTO t SELECT at::timestamptz AS at FROM raw")
@@ -57,7 +57,7 @@ class EncodingChecks(RecordsWorld):
                  {"step": "version", "subject": "t-value", "version": 1, "id": 2, "deleted": False}]
         self.ok("produce", STORE, stdin=json_lines([{"format": 1, "revision": 2, "token": "1", "steps": steps}]))
         self.ok("produce", "raw", "--create", stdin=b"{}\n")
-        self.fails(1, "amount", "streams", "run", "app", "--from", "raw", "--to", "t", "--encode")
+        self.fails(1, "amount", "sql", "--encode", "INSERT INTO t SELECT * FROM raw")
         self.assertEqual(self.decoded(), [])
 
     def test_a_record_that_breaks_its_json_schema_is_refused(self):

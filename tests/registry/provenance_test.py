@@ -56,7 +56,7 @@ class Provenance(MirrorWorld, RegistryWorld):
         skipping = ("--decode", "--on-bad-record", "skip")
         self.fails(1, REFUSAL, "sql", *skipping, "SELECT * FROM orders")
         self.fails(1, REFUSAL, "sql", *skipping, "INSERT INTO cents SELECT cents FROM orders")
-        self.fails(1, REFUSAL, "streams", "run", "app", "--from", "orders", "-e", *skipping)
+        self.fails(1, REFUSAL, "sql", *skipping, "--follow", "SELECT * FROM orders")
         sink = pathlib.Path(self.path("sink.toml"))
         sink.write_text(f'[sink.out]\ntype = "file"\ntopics = ["orders"]\ndirectory = "{self.path("out")}"\n'
                         'decode = true\non_bad_record = "skip"\n')

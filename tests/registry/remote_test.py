@@ -105,7 +105,7 @@ class Mock(RecordsWorld):
             self.answer = lambda path, answer=answer: MISSING if path.endswith("/latest") else answer
             self.fails(status, pattern, *skipping)
         self.answer = lambda path: (401, b"")
-        self.fails(5, "denies access", "streams", "run", "app", "--from", "orders", "--to", "copy", "--decode", "--on-bad-record", "skip")
+        self.fails(5, "denies access", "sql", "--decode", "--on-bad-record", "skip", "--follow", "SELECT * FROM orders")
         self.fails(5, "denies access", "sql", "--decode", "--on-bad-record", "skip", "INSERT INTO ids SELECT id FROM orders")
         self.fails(5, "denies access", "queue", "work", "jobs", "--from", "orders", "--decode", "--", "true")
         self.assertEqual({path for path, _ in self.requests},
@@ -165,10 +165,11 @@ class Mock(RecordsWorld):
         self.write("events", b'{"shop":"b"}')
         skip = ("--decode", "--on-bad-record", "skip")
         finite = [("consume", "orders", "-e", "--decode"), ("consume", "orders", "-e", "--decode", "-g", "readers"),
-                  ("sql", *skip, "--output", "jsonl", "SELECT * FROM orders"), ("streams", "run", "app", "--from", "orders", "-e", *skip),
+                  ("sql", *skip, "--output", "jsonl", "SELECT * FROM orders"),
                   ("queue", "work", "jobs", "--from", "orders", "-e", "--decode", "--", "sh", "-c", "cat; echo")]
-        workers = {"copy": ("streams", "run", "app", "--from", "orders", "--to", "copy", *skip),
+        workers = {"copy": ("sql", *skip, "INSERT INTO copy SELECT * FROM orders"),
                    "joined": ("sql", *skip, "INSERT INTO joined SELECT o.* FROM events e JOIN orders o ON e.shop = o._key")}
+        follow = ("sql", *skip, "--follow", "SELECT * FROM orders")
 
         def start(commands):
             started = [Running(self, *each) for each in commands]
@@ -176,14 +177,16 @@ class Mock(RecordsWorld):
                 each.until(lambda each=each: "waiting for schema 7" in each.err and "HTTP 503" in each.err)
             return started
 
-        for each, status in zip(start([finite[0], finite[1], finite[3], *workers.values()]), (1, 1, 1, 0, 0)):
+        for each, status in zip(start([finite[0], finite[1], follow, *workers.values()]), (1, 1, 0, 0, 0)):
             self.assertEqual(each.stop(), status, each.err)
             self.assertNotIn(LINE, each.out)
-        readers, writers = start(finite), start(workers.values())
+        readers, writers, [follower] = start(finite), start(workers.values()), start([follow])
         self.assertEqual(readers[0].out, b'{"id":0}\n')
         self.answer = lambda path: MISSING if path.endswith("/latest") else SCHEMA
         for each in readers:
             self.assertEqual((each.wait(), each.out.count(LINE), each.err.count("waiting for schema")), (0, 1, 1), each.err)
+        follower.until(lambda: LINE in follower.out)
+        self.assertEqual((follower.stop(), follower.out.count(LINE), follower.err.count("waiting for schema")), (0, 1, 1), follower.err)
         for topic, each in zip(workers, writers):
             each.until(lambda topic=topic: self.run_command("consume", topic, "-e").out.endswith(LINE))
             self.assertEqual(each.stop(), 0)

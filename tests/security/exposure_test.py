@@ -99,7 +99,7 @@ class Exposure(SecuredWorld, ConsoleWorld):
         self.assertRegex(node.stdout.readline().decode(), "^ready ")
         pages = [18882, 9400] + [self.server(program, "--listen", "[::]:0") for program in ("console", "registry")]
         self.write("orders", ["a"])
-        self.spawn("streams", "run", "copy", "--from", "orders", "--to", "copied", "--metrics-listen", "[::]:9400")
+        self.spawn("sql", "INSERT INTO copied SELECT _value AS _value FROM orders", "--metrics-listen", "[::]:9400")
         self.until(lambda: self.run_command("consume", "copied", "-e").out)
         direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
         for host in ["127.0.0.1"] + (["[::1]"] if has_ipv6() else []):

@@ -5,7 +5,7 @@ from pathlib import Path
 from secured_world import SecuredWorld
 
 KEY = "-----BEGIN PRIVATE KEY-----\nhunter2\n-----END PRIVATE KEY-----\n"
-STREAM = "streams", "run", "app", "--from", "orders", "-e"
+STREAM = "sql", "INSERT INTO copy SELECT * FROM orders"
 
 
 class SecretFlags(SecuredWorld):

@@ -92,7 +92,7 @@ class SecuredLogin(SecuredWorld):
         self.ok("acl", "add", "worker", "all", "--topic", "narrow.topology", "--group", "narrow", "--transactional-id", "narrow*")
 
         def crash(name):
-            said = self.fails(1, "offset 1", "streams", "run", name, "--from", "orders", "--to", "out", "--value", "value->'a'",
+            said = self.fails(1, "offset 1", "sql", "--name", name, "INSERT INTO out SELECT * FROM orders WHERE a IS NULL",
                               "--client-settings", worker).err
             found = self.ok("streams", "describe", name, "--output", "json", "--client-settings", worker).json()
             return b"cannot leave its reports" in said, found["condition"], "lacks the right" in (found["problem"] or "")
@@ -105,7 +105,8 @@ class SecuredLogin(SecuredWorld):
         worker = self.user("worker", "--consume", "orders", "--produce", "totals")
         for prefix in ("tally*", "connect.lines*"):
             self.ok("acl", "add", "worker", "all", "--topic", prefix, "--group", prefix, "--transactional-id", prefix)
-        tally = ["streams", "run", "tally", "--from", "orders", "--count", "n", "--to", "totals", "--client-settings", worker]
+        tally = ["sql", "--name", "tally", "--client-settings", worker,
+                 "INSERT INTO totals SELECT _key AS _key, count(*) AS n FROM orders GROUP BY _key"]
         with subprocess.Popen([BINARY, *tally], env=self.env) as process:
             try:
                 self.await_everywhere(lambda _: b'"n":2' in self.ok("consume", "totals", "-e").out)

@@ -132,17 +132,6 @@ class Insert(SqlWorld):
         self.assertEqual([value["name"] for _, value in self.await_written("patient", 2)], ["Ana", "Bo"])
         self.assertEqual((patient.stop(), "without a matching row" in patient.log()), (0, False))
 
-    def test_the_flags_delete_such_rows_on_request_and_warn_otherwise(self):
-        self.table("people", [("1", {"land": "PT"}), ("2", {"land": "PT"}), ("x", {"land": "PT"}), ("1", {"land": "SE"})])
-        flags = ("--from", "people", "--where", "key <> 'x' AND value->>'land' = 'PT'")
-        self.await_log(self.worker("stale", *flags, "--to", "stale"), "give --delete-unmatched")
-        worker = self.worker("copy", *flags, "--to", "copy", "--delete-unmatched")
-        self.assertEqual(self.await_written("copy", 3)[2:], [("1", None)])
-        self.assertEqual(self.column("SELECT _key FROM copy"), ["2"])
-        self.assertNotIn("warning", worker.log())
-        self.await_log(self.worker("keyed", *flags, "--to", "keyed", "--key", "key"), "give --delete-unmatched and leave out --key")
-        self.fails(2, "no --key", "streams", "run", "a", *flags, "--delete-unmatched", "--key", "value")
-
     def test_a_record_sees_the_rows_that_were_written_while_its_transaction_was_open(self):
         self.stream("t", [{"id": 1}])
         self.table("people", [("1", {"id": 1, "name": "first"})])

@@ -12,7 +12,7 @@ from world import BINARY, PATIENCE, suspend
 
 TOTALS = "INSERT INTO totals SELECT shop, sum(amount) AS total\nFROM orders GROUP BY shop"
 MINUTES = "INSERT INTO minutes SELECT window_start, sum(amount) AS total FROM orders GROUP BY tumble(at, '1 minute')"
-COUNT = ["streams", "run", "count", "--from", "orders", "--to", "counts", "--key", "value->>'shop'", "--count", "n"]
+COUNT = ["sql", "--name", "count", "INSERT INTO counts SELECT shop AS _key, count(*) AS n FROM orders GROUP BY shop"]
 SHORT_SESSION = ["--client-config", "session.timeout.ms=2000"]
 GOOD, BAD = {"shop": "Porto", "amount": 1}, {"shop": "Porto", "amount": "12,50"}
 
@@ -134,22 +134,23 @@ class Conditions(Reports):
 
     @long_test
     def test_errors_at_the_start_are_kept_once_the_application_exists(self):
-        self.fails(4, "does not exist", *COUNT)
+        self.fails(4, "there is no topic", *COUNT)
         self.assertNotIn(b"count.", self.ok("topic", "list").out)
         self.stream("orders", [GOOD])
         worker = self.start_count()
         statement = self.await_condition("count", "running", 1)["statement"]
-        self.assertEqual(statement, "pessoa streams run count --from orders --to counts --key \"value->>'shop'\" --count n")
+        self.assertEqual(statement, COUNT[-1])
+        other = statement.replace("count(*)", "sum(amount)")
 
-        self.fails(1, "totals was", *COUNT[:-1], "m")
+        self.fails(1, "totals was", *COUNT[:-1], other)
         beside = self.describe("count")
         self.assertEqual((beside["condition"], beside["statement"], beside["lastError"]["past"]), ("running", statement, True))
         self.assertEqual(worker.stop(), 0)
 
-        self.fails(1, "totals was", *COUNT[:-1], "m")
+        self.fails(1, "totals was", *COUNT[:-1], other)
         refused = self.describe("count")
         self.assertEqual((refused["condition"], refused["statement"], refused["lastError"]["atStart"]), ("failed", statement, True))
-        self.assertEqual(refused["lastError"]["statement"], statement[:-1] + "m")
+        self.assertEqual(refused["lastError"]["statement"], other)
         self.assertIn("pessoa streams reset count", refused["lastError"]["remedy"])
 
         Path(self.path("file")).touch()
@@ -267,7 +268,7 @@ class Counts(Reports):
 
     @long_test
     def test_counts_outlast_seeks_and_the_reports_stay_few(self):
-        copy = ["streams", "run", "copy", "--from", "orders", "--to", "out", "--value", "value->>'shop'", "--on-bad-record", "skip"]
+        copy = ["sql", "--name", "copy", "INSERT INTO out SELECT shop AS _value FROM orders", "--on-bad-record", "skip"]
         self.stream("orders")
 
         def run_until(total):
@@ -339,9 +340,12 @@ class Versions(Reports):
     def warnings(self, text):
         return [line for line in text.splitlines() if "every version" in line]
 
-    def preview(self, topic):
-        ended = self.ok("streams", "run", "try", "--from", topic, "--key", "1", "--count", "n", "-e")
-        return ended.out.decode().split()[-1], self.warnings(ended.err.decode())
+    def follow(self, source, total):
+        """Returns the warnings of a count."""
+        follower = self.spawn([BINARY, "sql", "--follow", f"SELECT 1 AS _key, count(*) AS n FROM {source}"])
+        self.await_log(follower, f'1\t{{"n":{total}}}')
+        self.assertEqual(follower.stop(), 0)
+        return self.warnings(follower.log())
 
     def test_an_aggregate_over_changes_warns_once(self):
         self.table("shop.orders", [self.change("1", "insert", 5), self.change("1", "update", 7), self.change("1", "update", 1)])
@@ -364,22 +368,19 @@ class Versions(Reports):
         follower = self.spawn([BINARY, "sql", "--follow", 'SELECT count(*) AS n FROM changes("my-prices")'])
         self.await_log(follower, "topic my-prices is compacted, so its records may update rows. changes() counts")
         self.assertIn('write FROM "my-prices", with', follower.log())
-        result, [warning] = self.preview("my-prices")
-        self.assertEqual(result, '{"n":1}')
-        self.assertRegex(warning, 'my-prices is compacted.*use pessoa sql with FROM "my-prices"')
+        [warning] = self.follow('changes("my-prices")', 1)
+        self.assertRegex(warning, 'my-prices is compacted.*write FROM "my-prices"')
 
-    def test_the_aggregates_of_flags_warn_likewise(self):
+    def test_an_aggregate_with_its_own_key_warns_only_of_updates(self):
         self.table("orders", [self.change("1", "snapshot", 5), self.change("2", "insert", 5)])
-        self.assertEqual(self.preview("orders"), ('{"n":2}', []))
+        self.assertEqual(self.follow("changes(orders)", 2), [])
         self.put("orders", [self.change("1", "update", 7), self.change("2", "delete", None)])
-        result, [warning] = self.preview("orders")
-        self.assertEqual(result, '{"n":3}')
-        self.assertRegex(warning, "topic orders, partition 0, offset 2 updates a row.*use pessoa sql with FROM orders,")
-        self.assertEqual(self.warnings(self.ok("streams", "run", "try", "--from", "orders", "-e").err.decode()), [])
+        [warning] = self.follow("changes(orders)", 3)
+        self.assertRegex(warning, "topic orders, partition 0, offset 2 updates a row.*write FROM orders,")
         self.stream("log", [GOOD])
-        self.assertEqual(self.preview("log"), ('{"n":1}', []))
-        self.put("log", [("1", None)])
-        self.assertIn("FROM latest(log)", self.preview("log")[1][0])
+        self.assertEqual(self.follow("changes(log)", 1), [])
+        self.put("log", [("1", None), ("2", GOOD)])
+        self.assertIn("FROM latest(log)", self.follow("changes(log)", 2)[0])
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""Windows of SQL and of the flags: local days, late records and open transactions."""
+"""Windows: local days, late records and open transactions."""
 import json
 import unittest
 from collections import Counter
@@ -12,7 +12,6 @@ from world import PATIENCE
 BERLIN = ("--time-zone", "Europe/Berlin")
 PROMPT = ("--grace", "0s", "--wait-after-idle", "0s")
 SALES = [{"at": f"2026-01-0{at}:00+01:00"} for at in ("5T23:30", "6T00:30", "6T12:00", "9T12:00")]
-DAILY = ("--from", "t", "--time", "value->>'at'", "--key", "'all'", "--count", "count", *PROMPT)
 SECOND = 1767607200
 
 
@@ -32,26 +31,22 @@ class Days(SqlWorld):
                 days = [each.astimezone(ZoneInfo(name)).toordinal() - back for each in times for back in range(size)]
                 expected = sorted((midnight(day, 0), midnight(day, size), count) for day, count in Counter(days).items())
                 with self.subTest(zone=name, size=size):
-                    rows = self.select("SELECT extract(epoch from window_start), extract(epoch from window_end), count(*) FROM t "
-                                       f"GROUP BY hop(at, '{size} days', every => '1 day')", "--time-zone", name)
-                    self.assertEqual([tuple(row.values()) for row in rows], expected)
-                    shown = self.ok("streams", "run", "a", *DAILY, "--window", f"{size}d", "--advance", "1d", "--time-zone", name, "-e")
-                    rows = [json.loads(line.split(b"\t")[1]) for line in shown.out.splitlines()]
-                    self.assertEqual([(row["start"] // 1000, row["end"] // 1000, row["count"]) for row in rows], expected)
+                    statement = ("SELECT extract(epoch from window_start) AS a, extract(epoch from window_end) AS b, count(*) FROM t "
+                                 f"GROUP BY hop(at, '{size} days', every => '1 day')")
+                    self.assertEqual([tuple(row.values()) for row in self.select(statement, "--time-zone", name)], expected)
+                    target = f"out{len(self.workers)}"
+                    self.insert(f"INSERT INTO {target} {statement}", "--time-zone", name, *PROMPT, "--emit", "updates")
+                    updates = self.await_written(target, size * len(times))
+                    latest = {(row["a"], row["b"]): row["count"] for _, row in updates}
+                    self.assertEqual(sorted((*bounds, count) for bounds, count in latest.items()), expected)
 
-    def test_hours_are_no_days_in_the_flags_either(self):
+    def test_hours_are_no_days(self):
         self.stream("t", SALES[:3])
-        for lengths, expected in (("1d",), [1, 2]), (("24h",), [2, 1]), (("1d", "--advance", "1440m"), [2, 1]):
-            shown = self.ok("streams", "run", "a", *DAILY, "--window", *lengths, *BERLIN, "-e")
-            self.assertEqual([json.loads(line.split(b"\t")[1])["count"] for line in shown.out.splitlines()], expected)
+        for window, expected in (("tumble(at, '1 day')", [1, 2]), ("tumble(at, '24 hours')", [2, 1]),
+                                 ("hop(at, '1 day', every => '1440 minutes')", [2, 1])):
+            shown = self.ok("sql", "--output", "jsonl", f"SELECT count(*) FROM t GROUP BY {window}", *BERLIN)
+            self.assertEqual([json.loads(line)["count"] for line in shown.out.splitlines()], expected)
             self.assertEqual(b"written in days" in shown.err, expected == [2, 1])
-        worker = self.worker("local", *DAILY, "--window", "1d", "--to", "local", *BERLIN)
-        self.await_written("local", 1)
-        self.assertEqual(worker.stop(), 0)
-        self.produce("t", SALES[3:])
-        worker = self.worker("local", *DAILY, "--window", "24h", "--to", "local", *BERLIN)
-        self.assertEqual(self.counts("local"), [1, 2])
-        self.assertIn("keeps its windows, which begin at midnight in Europe/Berlin", worker.log())
 
     def test_a_continuous_query_has_the_days_of_its_zone(self):
         self.stream("t", SALES)
@@ -73,16 +68,20 @@ class Days(SqlWorld):
 
     @long_test
     def test_a_running_application_keeps_its_windows(self):
+        def daily(name, length="1 day"):
+            return f"INSERT INTO {name} SELECT count(*) FROM t GROUP BY tumble(at, '{length}')"
+
         self.stream("t", SALES[:3])
-        for name, zone in (("old", ()), ("new", BERLIN)):
-            worker = self.worker(name, *DAILY, "--window", "1d", "--to", name, *zone)
+        for name, zone in (("utc", ()), ("berlin", BERLIN)):
+            worker = self.insert(daily(name), *zone, *PROMPT)
             self.await_written(name, 1)
             self.assertEqual(worker.stop(), 0)
         self.produce("t", SALES[3:])
-        for name, expected in (("old", [2, 1]), ("new", [1, 2])):
-            worker = self.worker(name, *DAILY, "--window", "1d", "--to", name, *BERLIN)
+        for statement in daily("utc"), daily("berlin", "24 hours"):
+            self.fails(1, "pessoa streams reset", "sql", statement, *BERLIN, *PROMPT)
+        for name, zone, expected in (("utc", (), [2, 1]), ("berlin", BERLIN, [1, 2])):
+            self.insert(daily(name), *zone, *PROMPT)
             self.assertEqual(self.counts(name), expected)
-            self.assertEqual("keeps its windows" in worker.log(), name == "old")
 
 
 class Lateness(SqlWorld):

@@ -332,13 +332,14 @@ class OneNode(EvictedWorld):
         Path(self.path("settings")).write_text("default.api.timeout.ms=1500\n")
         impatient = ("--client-settings", self.path("settings"))
         Path(self.path("sink.toml")).write_text('[sink.a]\ntype = "file"\ntopics = ["t"]\ndirectory = "archive"\nformat = "values"\n')
-        counting = ("--from", "t", "--key", "'all'", "--window", "1s", "--grace", "0s", "--close-when-idle", "1s", "--count", "n")
+        counting = "SELECT 'all' AS _key, count(*) AS n FROM t GROUP BY tumble(_time, '1 second')"
+        prompt = ("--grace", "0s", "--close-when-idle", "1s")
         with self.outage():
             self.ok("produce", "t", "-p", "1", stdin=b'{"n":2}\n')
             waiting = [self.begin("consume", "t", "-e"), self.begin("sql", "select sum(n) as s from t", "--output", "jsonl"),
                        self.begin("connect", "run", self.path("sink.toml"), "-e"),
                        self.begin("queue", "work", "q", "--from", "t", "-e", "--", "sh", "-c", "cat; echo")]
-            endless = [self.begin("streams", "run", "preview", *counting), self.begin("streams", "run", "app", "--to", "counts", *counting),
+            endless = [self.begin("sql", *prompt, "--follow", counting), self.begin("sql", *prompt, f"INSERT INTO counts {counting}"),
                        self.begin("queue", "work", "r", "--from", "t", "--", "true")]
             failing = self.begin("backup", self.path("backup"), *impatient)
 

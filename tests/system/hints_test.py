@@ -188,7 +188,7 @@ class Remedies(World):
         self.assertEqual([each["name"] for each in self.ok("connect", "list", "--output", "json").json()["connectors"]], ["logs"])
         self.ok("produce", "mine.topology", "--create", stdin=b"no application\n")
         self.ok("topic", "create", "out")
-        worker = self.enterContext(subprocess.Popen([BINARY, "streams", "run", "copy", "--from", "logs", "--to", "out"], env=self.env,
+        worker = self.enterContext(subprocess.Popen([BINARY, "sql", "--name", "copy", "INSERT INTO out SELECT * FROM logs"], env=self.env,
                                                     stderr=subprocess.DEVNULL))
         self.addCleanup(worker.kill)
         self.ok("consume", "out", "-n", "1")

@@ -340,9 +340,8 @@ class DueTimes(CommandWorld):
         self.ok("produce", "jobs", "--at", str(due), stdin=b'{"n":1}\n{\n')
         self.ok("topic", "create", "plain")
         self.ok("topic", "create", "timed", *TIMED)
-        self.background("streams", "run", "first", "--from", "jobs", "--to", "plain", "--where", "value->>'n' = 1",
-                        "--on-bad-record", "dead-letter")
-        self.background("streams", "run", "second", "--from", "plain", "--to", "timed")
+        self.background("sql", "--name", "first", "INSERT INTO plain SELECT * FROM jobs WHERE n = 1", "--on-bad-record", "dead-letter")
+        self.background("sql", "INSERT INTO timed SELECT * FROM plain")
         self.ok("consume", "timed", "-o", "start", "-n", "1")
         for topic, header in ("plain", "pessoa.due"), ("first.dead", "pessoa.due"), ("timed", "pessoa-due"):
             self.assertIn(f"{header}={due}", self.ok("consume", topic, "-o", "start", "-n", "1", "-f", "%h").out.decode())

@@ -62,7 +62,7 @@ class Clients(MirrorWorld):
         self.ok("produce", "own", "--create", stdin=b"{}\n")
         Path(self.path("app.log")).write_text("line\n")
         Path(self.path("in.toml")).write_text(f'[source.in]\ntype = "file"\npaths = ["{self.path("app.log")}"]\ntopic = "clicks"\n')
-        for command in (("bench", "produce", "--topic", "clicks"), ("streams", "run", "copy", "--from", "own", "--to", "clicks"),
+        for command in (("bench", "produce", "--topic", "clicks"), ("sql", "INSERT INTO clicks SELECT * FROM own"),
                         ("connect", "run", self.path("in.toml"), "-e")):
             ended = self.run_command(*command)
             self.assertNotEqual(ended.status, 0, ended)

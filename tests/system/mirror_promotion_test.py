@@ -179,7 +179,7 @@ class ProgramsOnAPromotedMirror(MirrorWorld):
             file.write(f"{number}\n")
 
     def tally(self, name):
-        return "streams", "run", f"{name}-app", "--from", name, "--to", f"{name}-totals", "--key", "'all'", "--count", "n"
+        return "sql", "--name", f"{name}-app", f"""INSERT INTO "{name}-totals" SELECT 'all' AS _key, count(*) AS n FROM {name}"""
 
     def send(self, name, number, node):
         self.append(name, number)

@@ -125,7 +125,7 @@ class Reading(NearbyWorld):
         # A window closes only if the application finds its input idle.
         self.ok("topic", "create", "counts")
         served = self.west.metric("pessoa_follower_bytes_out_total")
-        self.begin("streams", "run", "counter", "--from", "orders", "--to", "counts", "--key", "'all'", "--count", "c", "--window", "1s",
+        self.begin("sql", "INSERT INTO counts SELECT count(*) AS c FROM orders GROUP BY tumble(_time, '1 second')",
                    "--grace", "0s", "--close-when-idle", "1s", "--client-config", "client.rack=west")
         self.until(lambda: sum(json.loads(line)["c"] for line in self.ok("consume", "counts", "-e").out.splitlines()) == 4, "windows")
         self.assertGreater(self.west.metric("pessoa_follower_bytes_out_total"), served)

@@ -133,10 +133,10 @@ class BehindAnOpenTransaction(World):
         self.fails(1, self.NAMED.decode(), "consume", "t", "-p", "0", "-o", "4")
 
     @long_test
-    def test_a_preview_a_benchmark_and_a_count_from_the_end_wait_for_it(self):
-        outputs = self.outputs_after_the_commit(["streams", "run", "try", "--from", "t", "-e"], ["consume", "t", "-p", "0", "-o", "-3:-1"],
-                                                ["bench", "consume", "--topic", "t"])
-        self.assertEqual(outputs[:2], [[*"01234", "other"], ["2", "3"]])
+    def test_a_query_a_benchmark_and_a_count_from_the_end_wait_for_it(self):
+        outputs = self.outputs_after_the_commit(["sql", "--output", "csv", "SELECT _value AS v FROM t"],
+                                                ["consume", "t", "-p", "0", "-o", "-3:-1"], ["bench", "consume", "--topic", "t"])
+        self.assertEqual(outputs[:2], [[*"01234", "other", "v"], ["2", "3"]])
 
     def test_a_reader_that_misses_nothing_is_silent(self):
         for flags in ["-e", "-p", "1"], ["-e", "--uncommitted"], ["-p", "0", "-o", "0:2"], ["-e", "-n", "1"]:

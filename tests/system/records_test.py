@@ -234,12 +234,11 @@ class Records(World):
 
     def test_a_signal_before_the_end_is_told(self):
         self.ok("produce", "t", stdin=(b"x" * 100 + b"\n") * 20_000)  # more than a pipe holds
-        for command in ("consume", "t", "-e"), ("streams", "run", "copy", "--from", "t", "-e"):
-            with subprocess.Popen([BINARY, *command], stdout=subprocess.PIPE, stderr=subprocess.PIPE, env=self.env) as reader:
-                reader.stdout.readline()
-                reader.send_signal(signal.SIGTERM)
-                self.assertIn(b"the output is incomplete", reader.communicate(timeout=PATIENCE)[1])
-                self.assertEqual(reader.returncode, 1)
+        with subprocess.Popen([BINARY, "consume", "t", "-e"], stdout=subprocess.PIPE, stderr=subprocess.PIPE, env=self.env) as reader:
+            reader.stdout.readline()
+            reader.send_signal(signal.SIGTERM)
+            self.assertIn(b"the output is incomplete", reader.communicate(timeout=PATIENCE)[1])
+            self.assertEqual(reader.returncode, 1)
 
     def test_following_goes_on_to_partitions_that_are_added(self):
         reader = subprocess.Popen([BINARY, "consume", "t"], stdout=subprocess.PIPE, stderr=subprocess.PIPE, env=self.env)

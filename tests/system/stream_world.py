@@ -36,7 +36,7 @@ class StreamWorld(World):
         return worker
 
     def worker(self, *arguments):
-        return self.spawn([BINARY, "streams", "run", *arguments])
+        return self.spawn([BINARY, "sql", *arguments])
 
     def until(self, holds, what):
         deadline = time.monotonic() + PATIENCE
