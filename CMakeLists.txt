@@ -31,7 +31,7 @@ if(PESSOA_FUZZ)
   set(only_what_is_linked EXCLUDE_FROM_ALL)
 endif()
 foreach(folder schema protocol persistence actors api kafka node client services/streams services/types services/sql services/registry
-        services/program services/formats services/reports services/schemas services/load services/expressions services/backup services/mirror
+        services/program services/formats services/reports services/schemas services/load services/backup services/mirror
         services/query services/view services/jobs tools/dev tools/kubernetes tools/cli services/connect services/lake tools/run
         tools/connect tools/status tools/console simulations testkit python)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt)

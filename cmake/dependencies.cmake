@@ -50,13 +50,6 @@ add_library(pessoa_re2 INTERFACE)
 target_include_directories(pessoa_re2 SYSTEM INTERFACE ${RE2_INCLUDE})
 target_link_libraries(pessoa_re2 INTERFACE ${RE2_LIBRARY} Threads::Threads)
 
-pkg_check_modules(sqlite QUIET IMPORTED_TARGET sqlite3>=3.38)
-if(NOT sqlite_FOUND)
-  message(FATAL_ERROR "Pessoa needs SQLite 3.38 or later. Run scripts/setup, or as root:\n  apt-get install libsqlite3-dev")
-endif()
-add_library(pessoa_sqlite INTERFACE)
-target_link_libraries(pessoa_sqlite INTERFACE PkgConfig::sqlite)
-
 foreach(needed "cctz;cctz/time_zone.h;libcctz-dev" "pg_query;pg_query.h;libpg-query-dev")
   list(GET needed 0 name)
   list(GET needed 1 header)

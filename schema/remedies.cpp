@@ -51,7 +51,7 @@ constexpr remedy_row remedy_rows[] = {
   {.code = remedy_code::change_state_dir, .command = "choose another --state-dir", .library = "choose another state.dir"},
   {.code = remedy_code::repartition_one_input, .command = "run an application for each",
    .library = "put key_by() with a new name behind one of them"},
-  {.code = remedy_code::repartition_growing_input, .command = "with --key, an input may grow",
+  {.code = remedy_code::repartition_growing_input, .command = "an input may grow before an aggregate or a join",
    .library = "with key_by() right behind read(), an input may grow"},
   {.code = remedy_code::undo_topology_change, .command = "use the former flags, or another application id",
    .library = "undo the change; or give a changed operator a new name and forget() the old one",

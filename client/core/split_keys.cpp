@@ -39,9 +39,7 @@ std::string advise_copy(const key_scope& scope) {
                 has_several || scope.has_repartitions ? " --partitioner murmur2" : "",
                 has_several ? ", and likewise the others" : "",
                 scope.topics.empty() ? "; export it with 'pessoa consume'" : "",
-                has_streams ? "\n  or: let a new application repartition the stream, with key_by() or "
-                              "without --no-repartition"
-                            : "");
+                has_streams ? "\n  or: let a new application repartition the stream, with key_by()" : "");
 }
 
 } // namespace

@@ -54,27 +54,26 @@ pessoa_library(pessoa_connect_command PRECOMPILED pessoa_cli_headers
     command/check.cpp
     command/command.cpp
     command/config_file.cpp
-    command/expressions.cpp
     command/maintenance.cpp
     command/prometheus.cpp
     command/repeat_setting.cpp
     command/rights.cpp
     command/run.cpp
-    command/settings.cpp
     command/sink_pages.cpp
     command/snapshot.cpp
     command/acknowledge.cpp
-  LINK pessoa_connect_runtime pessoa_connect_status pessoa_expressions pessoa_program_metrics
+  LINK pessoa_connect_runtime pessoa_connect_status pessoa_connect_select pessoa_program_metrics
   PRIVATE_LINK pessoa_toml)
 
-# The setting `select`. Only the program links it, so that pessoa::connect needs no SQL parser.
+# The setting `select`.
 pessoa_library(pessoa_connect_select
   SOURCES
+    command/settings.cpp
     select/connector_selection.cpp
     select/select_setting.cpp
     select/select_statement.cpp
     select/topic_selection.cpp
-  LINK pessoa_connect_command pessoa_schemas pessoa_sql)
+  LINK pessoa_connect_runtime pessoa_schemas pessoa_sql)
 
 pessoa_library(pessoa_pgoutput SOURCES connectors/postgres/pgoutput.cpp connectors/postgres/row_encoder.cpp LINK pessoa_formats
   PRIVATE_LINK pessoa_types_text)
@@ -146,7 +145,7 @@ pessoa_library(pessoa_connectors PRECOMPILED pessoa_cli_headers
     connectors/s3/s3_source.cpp
     connectors/schedule_source.cpp
     connectors/schema_conversion.cpp
-  LINK pessoa_connect_command pessoa_connect_select pessoa_s3 pessoa_pgoutput pessoa_schemas pessoa_types_columns
+  LINK pessoa_connect_command pessoa_s3 pessoa_pgoutput pessoa_schemas pessoa_types_columns
     pessoa_types_envelope pessoa_cron
   PRIVATE_LINK ${CMAKE_DL_LIBS} PkgConfig::zlib PkgConfig::zstd)
 target_include_directories(pessoa_connectors SYSTEM PRIVATE ${libpq_INCLUDE_DIRS}) # it loads libpq when that is first needed

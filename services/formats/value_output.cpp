@@ -138,7 +138,11 @@ result<void> csv_writer::append_row(std::string& out, const placed_record& place
       !is_chosen_ && std::ranges::equal(fields, columns_, {}, &json_member::name, &csv_column::name);
   for (const auto& field : fields)
     if (!is_as_header && !is_chosen_ && !seen_.contains(field.name))
-      return error{ec::invalid_record, "the field " + pessoa::quoted(field.name) + " is not in the header"};
+      return error{ec::invalid_record,
+                   "the field " + pessoa::quoted(field.name) + " is not in the header"
+                       + (columns_.size() >= columns_max
+                              ? ", which has at most " + std::to_string(columns_max) + " columns"
+                              : "")};
   const auto begin = out.size();
   auto next = fields.begin();
   for (const auto& column : columns_) {

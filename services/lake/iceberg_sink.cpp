@@ -79,8 +79,8 @@ public:
   explicit iceberg_sink(connect::settings& given)
       : topics_(given.texts("topics")), lake_(given), options_(read_table_options(given)),
         interval_(given.duration("interval", 60s)), skips_gaps_(given.flag("skip_gaps")),
-        token_(given.secret("serve_token")), selected_(connect::read_select_effects(given)) {
-    if (!given.has("value")) descriptions_.emplace(given);
+        token_(given.secret("serve_token")), selected_(connect::read_select_effects(given)),
+        descriptions_(given) {
     if (selected_.changes_values) describe_selection_ = connect::read_selection_describer(given);
     if (interval_ < 10ms) given.refuse("interval", "must be at least 10ms");
     if (token_ && lake_.has_catalog())
@@ -101,7 +101,7 @@ public:
   connect::sink_events take_events() override { return std::exchange(events_, {}); }
   void use_cluster(const client::cluster& cluster) override {
     cluster_ = cluster;
-    if (descriptions_) descriptions_->use_cluster(cluster);
+    descriptions_.use_cluster(cluster);
   }
   lake& tables() { return lake_; }
 
@@ -345,8 +345,7 @@ private:
   }
 
   result<topic_types> find_types(const std::string& topic) {
-    if (!descriptions_) return topic_types{};
-    PESSOA_TRY(auto found, descriptions_->find(topic, true));
+    PESSOA_TRY(auto found, descriptions_.find(topic, true));
     topic_types types{found.records,
                       found.is_from_registry || found.publisher.starts_with("connector ")
                           || found.publisher == "command",
@@ -456,8 +455,8 @@ private:
   connect::select_effects selected_;
   connect::record_writers writers_; // of the next batch
   bool is_public_ = true;
-  std::optional<connect::input_descriptions> descriptions_; // none: the setting value reshapes the records
-  connect::selection_describer describe_selection_;         // empty: select keeps the values
+  connect::input_descriptions descriptions_;
+  connect::selection_describer describe_selection_; // empty: select keeps the values
   std::optional<client::cluster> cluster_;
   connect::sink_events events_;
   std::map<std::string, open_table_state> open_; // by topic

@@ -7,6 +7,7 @@
 #include "services/connect/runtime/stored_state.hpp"
 #include "services/lake/lake_reports.hpp"
 #include "services/lake/results.hpp"
+#include "services/program/log_flag.hpp"
 #include "services/program/values.hpp"
 
 #include <algorithm>
@@ -191,8 +192,6 @@ void add_lake_verbs(program::command root, program::invocation& inv, const conne
         }
         config->memory_bytes = std::max<size_t>(o->memory_bytes.value_or(config->memory_bytes), 1 << 20);
         if (o->common.name.empty()) o->common.name = config->connectors.front()->name;
-        for (const auto& warning : config->warnings)
-          term.warn(warning);
         o->common.introduce = [&](const client::cluster& cluster, const std::string& url) {
           print_reader_lines(term, *config, cluster, url);
         };
@@ -204,6 +203,7 @@ void add_lake_verbs(program::command root, program::invocation& inv, const conne
 
   const auto run =
       add_verb("run", "Keep each topic as an Iceberg table, until Ctrl-C", connect::run_connectors);
+  program::add_log_format(run, inv.term);
   run.add_flag("-e,--exit-at-end", o->common.ends,
                "End when the tables have caught up; fail when one is blocked");
   connect::add_http_listener(run, o->common, "HOST:PORT for a read-only REST catalog, and for Prometheus");

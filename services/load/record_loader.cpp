@@ -1,6 +1,7 @@
 #include "services/load/record_loader.hpp"
 
 #include "client/scan.hpp"
+#include "client/worker/remedy.hpp"
 #include "schema/batch/record_batch.hpp"
 #include "schema/id_headers.hpp"
 #include "schema/remedies.hpp"
@@ -148,7 +149,9 @@ client::result<void> record_loader::check_fit(const client::record_ref& record) 
                         "such as by "
                         + formats::option_text("--key-field", settings_.input.wording));
   if (record.headers.size() > headers_per_record_max)
-    return {ec::message_too_large, fmt::format("a record with {} headers", record.headers.size())};
+    return client::with_remedy(ec::message_too_large,
+                               fmt::format("a record with {} headers", record.headers.size()),
+                               fmt::format("give it at most {}", headers_per_record_max));
   record_view view{timestamp{0}, bytes_of(record.key), bytes_of(record.value), {}};
   for (const auto& header : record.headers)
     view.headers.push_back({header.key, bytes_of(header.value)});

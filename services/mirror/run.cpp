@@ -6,6 +6,7 @@
 #include "services/mirror/status_text.hpp"
 #include "services/mirror/topic_copier.hpp"
 #include "services/program/interrupt.hpp"
+#include "services/program/log_flag.hpp"
 
 #include <future>
 
@@ -134,6 +135,7 @@ int run_mirror(program::console& term, const mirror_options& options) {
 
 void add_mirror_run(program::command mirror, program::invocation& inv) {
   auto app = mirror.add_subcommand("run", "Copy the source's topics and group offsets, until it is ended");
+  program::add_log_format(app, inv.term);
   app.footer("No existing topic is touched. Consumers may read the copies; producers wait for 'pessoa mirror "
              "promote'.\n"
              "It may be killed or run twice, and goes on where the copies end.");

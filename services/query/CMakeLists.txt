@@ -4,6 +4,7 @@ pessoa_library(pessoa_query PRECOMPILED pessoa_cli_headers
     cluster_supply.cpp
     key_reader.cpp
     query.cpp
+    record_condition.cpp
     sampling.cpp
     statement_record.cpp
     topic_reader.cpp
@@ -18,8 +19,11 @@ pessoa_library(pessoa_query PRECOMPILED pessoa_cli_headers
 pessoa_library(pessoa_query_streams PRECOMPILED pessoa_cli_headers
   SOURCES
     day_calendar.cpp
+    flag_migration.cpp
+    flag_totals.cpp
     followed_tables.cpp
     regrouping.cpp
+    repeated_rows_topology.cpp
     stream_schemas.cpp
     topology.cpp
     stream_group_topology.cpp

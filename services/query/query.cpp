@@ -248,6 +248,13 @@ client::result<planned_query> plan_query(const client::cluster& cluster, sql::st
   PESSOA_TRY(out.plan, make_plan());
   for (const auto& source : out.plan->sources)
     out.topics.push_back(topics.at(source.topic));
+  if (!options.samples && setup.checks_names) {
+    options.samples.emplace();
+    if (const auto strict = sql::make_plan(parsed, options);
+        strict && (*strict)->sources.size() == out.topics.size())
+      PESSOA_CHECK(check_member_names(cluster, {*strict, out.topics, out.decoding}));
+    return out;
+  }
   if (!options.samples) return out;
   if (setup.on_valid_text) setup.on_valid_text();
   auto taken = take_samples(cluster, out, setup.has_changed);

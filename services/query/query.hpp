@@ -28,6 +28,7 @@ struct query_setup {
   std::optional<sql::field_samples> samples = {};
   bool is_view = false, copies_stored_keys = false; // see sql::plan_options
   bool has_changed = false;                 // since the samples were stored, so its fields are checked again
+  bool checks_names = false;                // of a query without samples
   std::function<void()> on_valid_text = {}; // later errors are those of the records
 };
 

@@ -3,6 +3,7 @@
 #include "schema/base/joined.hpp"
 #include "schema/base/murmur2.hpp"
 #include "schema/base/shell_word.hpp"
+#include "services/query/stored_state.hpp"
 #include "services/sql/evaluator/composites.hpp"
 #include "services/sql/evaluator/described_members.hpp"
 #include "services/sql/values/comparison.hpp"
@@ -18,30 +19,6 @@ namespace pessoa::query {
 namespace {
 
 using stored_group = sql_topology::stored_group;
-using line_sink = std::function<void(const std::string&)>;
-
-constexpr size_t state_fetch_bytes = 4 << 20, window_prefix_bytes = 9;
-
-bool is_untyped(const sql::expression& key) {
-  return key.of == sql::type::member && family_of(key) == sql::type_family::none;
-}
-
-sql::value respell_time(sql::value stored, const types::time_zone& zone) {
-  const auto* text = std::get_if<std::string>(&stored);
-  auto time = text != nullptr ? sql::normal_time(*text, zone) : std::nullopt;
-  return time ? sql::make_respelt(*text, std::move(*time)) : stored;
-}
-
-// Returns the topic.
-client::result<client::topic_info> read_state(const client::cluster& cluster, const std::string& name,
-                                              const line_sink& say, const record_visitor& visit) {
-  PESSOA_TRY(auto topic, cluster.topic(name));
-  PESSOA_TRY(auto reader, topic_reader::open(cluster, topic, state_fetch_bytes, say));
-  PESSOA_CHECK(reader.note_ends());
-  while (!reader.is_done())
-    PESSOA_CHECK(reader.read(visit));
-  return topic;
-}
 
 class regrouping {
 public:

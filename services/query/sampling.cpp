@@ -102,31 +102,47 @@ private:
   uint64_t records_ = 0;
 };
 
-} // namespace
+using source_samples = std::map<size_t, source_sample>; // by source
 
-client::result<sql::field_samples> take_samples(const client::cluster& cluster, const planned_query& query,
-                                                bool checks_all) try {
-  sql::field_samples out;
-  std::map<size_t, source_sample> samples; // by source
-  std::vector<const sql::order_watch*> orders;
+// Also checks the names.
+client::result<void> read_samples(const client::cluster& cluster, const planned_query& query, bool checks_all,
+                                  source_samples& samples) {
   for (size_t index = 0; index < query.topics.size(); ++index) {
     const auto& source = query.plan->sources[index];
     if (std::ranges::none_of(source.fields, [&](const auto& each) {
           return needs_sample(source, each) && (checks_all || !each.sample);
         }))
       continue;
-    auto& sample = samples.try_emplace(index, query, index).first->second;
-    PESSOA_CHECK(sample.read(cluster));
-    sample.add_to(out);
+    PESSOA_CHECK(samples.try_emplace(index, query, index).first->second.read(cluster));
   }
   const auto has_member = [&samples](size_t source, size_t slot) {
     return !samples.contains(source) || samples.at(source).is_empty()
            || samples.at(source).reader().has_found(slot);
   };
-  for (const auto& [source, sample] : samples) {
+  for (const auto& [source, sample] : samples)
     for (const auto& each : sample.find_misspellings())
       if (!is_in_other_branch(*query.plan, source, each.slot, has_member))
         return fail_misspelling(query.topics[source].name, each).why;
+  return {};
+}
+
+} // namespace
+
+client::result<void> check_member_names(const client::cluster& cluster, const planned_query& query) try {
+  source_samples samples;
+  return read_samples(cluster, query, true, samples);
+} catch (const sql::query_failure& failure) {
+  return failure.why;
+}
+
+client::result<sql::field_samples> take_samples(const client::cluster& cluster, const planned_query& query,
+                                                bool checks_all) try {
+  source_samples samples;
+  PESSOA_CHECK(read_samples(cluster, query, checks_all, samples));
+  sql::field_samples out;
+  std::vector<const sql::order_watch*> orders;
+  for (const auto& [source, sample] : samples) {
+    sample.add_to(out);
     sample.reader().check_forms();
     orders.push_back(&sample.reader().order());
   }

@@ -11,5 +11,7 @@ namespace pessoa::query {
 // Errors also: timed_out, if the registry has an outage; invalid_argument, for a name that nothing has, or a field that would compare wrongly as text.
 client::result<sql::field_samples> take_samples(const client::cluster& cluster, const planned_query& query,
                                                 bool checks_all);
+// Only the check of the names. Requires: the plan was made with empty samples.
+client::result<void> check_member_names(const client::cluster& cluster, const planned_query& query);
 
 } // namespace pessoa::query

@@ -57,13 +57,22 @@ void sql_topology::add_to(stored_group& state, const item& input) {
   }
 }
 
+// Only a group with one key, and without a window, can have a key of its own and no result.
+std::optional<std::string> sql_topology::key_of(const sql::group& of,
+                                                const std::optional<sql::values>& result,
+                                                sql::window_bounds window) const {
+  if (!plan_.sets_key) return schemas_.encoded_key(of.key_as_json(*plan_.grouping, window));
+  return key_of(plan_.writes_table() && !of.keys.empty() ? sql::normalized(of.keys.front())
+                                                         : result.value().back());
+}
+
 std::vector<sql_topology::item> sql_topology::result_of(const stored_group& state,
                                                         sql::window_bounds window) const {
   try {
     auto result = state.totals.result(plan_, window);
     if (!result && !state.was_visible) return {};
-    return {{schemas_.encoded_key(state.totals.key_as_json(*plan_.grouping, window)),
-             result ? std::optional{value_of(std::move(*result))} : std::nullopt}};
+    auto key = key_of(state.totals, result, window);
+    return {{std::move(key), result ? std::optional{value_of(std::move(*result))} : std::nullopt}};
   } catch (const sql::data_error& e) {
     throw streams::task_failure{sql::fail_result(state.totals.describe(*plan_.grouping, window), e).why};
   }
@@ -112,13 +121,16 @@ sql_topology::items sql_topology::aggregate(const items& inputs) {
   };
   const milliseconds size{window->size_ms}, advance{window->advance_ms};
   const auto calendar = window->has_local_days ? std::optional{calendar_of(plan_.zone)} : std::nullopt;
-  const auto closed = window->is_session ? keyed.window(streams::session{size, grace_})
-                                               .aggregate(totals_name, stored_group{}, add, merge)
-                                               .final()
-                                         : keyed.window(streams::hopping{size, advance, grace_}, calendar)
-                                               .aggregate(totals_name, stored_group{}, add)
-                                               .final();
-  return closed
+  const auto results = [&] {
+    if (window->is_session)
+      return keyed.window(streams::session{size, grace_})
+          .aggregate(totals_name, stored_group{}, add, merge)
+          .final();
+    const auto windows = keyed.window(streams::hopping{size, advance, grace_}, calendar)
+                             .aggregate(totals_name, stored_group{}, add);
+    return emits_updates_ ? windows.updates() : windows.final();
+  }();
+  return results
       .flat_map([this](const streams::windowed<stored_group>& one) {
         return result_of(one.value, {one.start, one.end});
       })

@@ -21,13 +21,20 @@ namespace {
 
 constexpr size_t record_results_bytes_max = 64 << 20;
 
+int64_t given_time_ms(const sql::value& given, const types::time_zone& zone) {
+  const auto time = sql::convert(given, sql::type::timestamp, zone);
+  if (sql::is_null(time)) throw sql::data_error{"its new _time is NULL; WHERE can leave such records out"};
+  return types::floor_div(std::get<sql::time_value>(time).micros, types::micros_per_ms);
+}
+
 } // namespace
 
 sql_topology::sql_topology(const sql::plan& of, const std::string& application, const std::string& target,
-                           std::chrono::milliseconds grace, followed_tables* tables, stream_schemas& schemas)
-    : plan_(of), tables_(tables), schemas_(schemas),
-      mapper_(of, tables != nullptr ? tables->tables() : std::vector<const sql::row_table*>{}),
-      app_(application), grace_(grace) {
+                           const topology_options& options, stream_schemas& schemas)
+    : plan_(of), tables_(options.tables), schemas_(schemas),
+      mapper_(of, tables_ != nullptr ? tables_->tables() : std::vector<const sql::row_table*>{}),
+      app_(application), grace_(options.grace), emits_updates_(options.emits_updates),
+      earlier_rows_(options.earlier_rows) {
   for (size_t source = 0; source < of.sources.size() && (source == 0 || !of.sources[source].is_table);
        ++source)
     readers_.emplace_back(of, source, make_part_decoder(schemas.decoding));
@@ -40,7 +47,9 @@ sql_topology::sql_topology(const sql::plan& of, const std::string& application, 
       inputs.push_back(read_input(source));
   if (of.grouping) inputs = {aggregate(std::ranges::fold_left_first(inputs, &items::merge).value())};
   for (const auto& each : inputs)
-    each.map(&item::value).write(target, stale_id_headers(of.grouping || of.stream_join, true));
+    (of.sets_key && !of.grouping ? each.with_key(&item::key) : each)
+        .map(&item::value)
+        .write(target, stale_id_headers(of.grouping || of.stream_join || of.sets_key, true));
 }
 
 void sql_topology::open_tree() {
@@ -78,7 +87,11 @@ std::vector<std::string> sql_topology::take_warnings(bool at_end) {
 }
 
 std::string sql_topology::value_of(sql::values result) const {
-  return schemas_.encoded_value(sql::to_json_object(plan_, std::move(result)));
+  return schemas_.encoded_value(sql::to_record_value(plan_, std::move(result)));
+}
+
+std::optional<std::string> sql_topology::key_of(const sql::value& given) const {
+  return sql::is_null(given) ? std::nullopt : std::optional{schemas_.encoded_key(sql::to_text(given))};
 }
 
 // State that is made of _key would get a second spelling of each key. Members have no value until they are decoded.
@@ -96,6 +109,11 @@ void sql_topology::tag_totals() {
 
 std::function<bool(const client::received&)> sql_topology::gate_of(size_t source) {
   auto gate = schemas_.gate();
+  // A preview waits while it decodes. The scan decodes other records, so it comes first.
+  if (checks_repeats(source) && schemas_.preview_signals == nullptr)
+    gate = [this, find_use = use_finder_of(source), has_schemas = gate](const client::received& record) {
+      return earlier_rows_->is_ready(record, find_use) && (!has_schemas || has_schemas(record));
+    };
   // Only the gate sees the tombstones of a stream.
   if (auto& reader = readers_[source]; reader.watches_versions())
     gate = [&reader, has_schemas = gate](const client::received& record) {
@@ -124,7 +142,12 @@ void sql_topology::check_group_key(const std::string& key) {
 }
 
 sql_topology::item sql_topology::pack(sql::values made) const {
-  if (!plan_.grouping) return {.value = value_of(std::move(made))};
+  if (!plan_.grouping) {
+    auto key = plan_.sets_key ? key_of(made[plan_.columns.size()]) : std::nullopt;
+    return {std::move(key), value_of(std::move(made))};
+  }
+  if (plan_.sets_key && plan_.writes_table() && !plan_.grouping->keys.empty() && sql::is_null(made.front()))
+    throw sql::data_error{"its _key is NULL; WHERE can leave such records out"};
   item out{sql::group_key(*plan_.grouping, made), std::string{}};
   check_group_key(*out.key);
   // The record's timestamp carries the time.
@@ -219,13 +242,13 @@ sql_topology::decoded<sql_topology::item> sql_topology::decode_input(size_t sour
   const bool is_table = plan_.sources[source].is_table, has_window = plan_.window() != nullptr;
   if (is_table && !record.key) throw sql::data_error{"it has no key, which a table's row needs"};
   decoded<item> out{std::max<int64_t>(0, record.timestamp_ms)};
+  if (is_counted_already(source, record)) return {};
   size_t bytes = 0;
   const auto add = [&](sql::values one) {
-    if (has_window) {
-      const auto time = sql::time_ms_of(one);
+    if (has_window || plan_.sets_time) {
+      const auto time = has_window ? sql::time_ms_of(one) : given_time_ms(one.back(), plan_.zone);
       if (std::exchange(out.time, time) != time && !out.items.empty())
-        throw sql::data_error{
-            "the branches of UNION ALL give it different times; insert them into a topic first"};
+        throw sql::data_error{"its rows have different times; insert them into a topic first"};
     }
     bytes += sizeof(item) + out.items.emplace_back(pack(std::move(one))).value->size();
     if (bytes > record_results_bytes_max)

@@ -8,6 +8,7 @@
 #include "services/query/followed_tables.hpp"
 #include "services/query/state_names.hpp"
 #include "services/query/stream_schemas.hpp"
+#include "services/reports/earlier_rows.hpp"
 #include "services/sql/execution/group.hpp"
 #include "services/sql/execution/row_mapper.hpp"
 #include "services/sql/operators/dataflow.hpp"
@@ -15,11 +16,20 @@
 
 namespace pessoa::query {
 
+struct topology_options {
+  std::chrono::milliseconds grace{0};
+  bool emits_updates = false; // of windows that are open
+  // Null unless the query joins some.
+  followed_tables* tables = nullptr;
+  // Null unless the query groups records, and so must not count a row twice.
+  reports::earlier_rows* earlier_rows = nullptr;
+};
+
 class sql_topology {
 public:
-  // `tables` is null unless the query joins some; it, `of` and `schemas` outlive this.
+  // `of`, `schemas` and the objects of the options outlive this.
   sql_topology(const sql::plan& of, const std::string& application, const std::string& target,
-               std::chrono::milliseconds grace, followed_tables* tables, stream_schemas& schemas);
+               const topology_options& options, stream_schemas& schemas);
   sql_topology(const sql_topology&) = delete;
   sql_topology& operator=(const sql_topology&) = delete;
 
@@ -33,6 +43,8 @@ public:
                         const std::set<std::string>& read_columns);
   // An input that awaits its sample is held back, and its first record calls this.
   void on_first_record(std::function<void()> call) { on_first_record_ = std::move(call); }
+  // Lets the worker delete the topics of that name.
+  void forget(const std::string& name) { app_.forget(name); }
   std::vector<std::string> take_warnings(bool at_end);
 
   // On its way to a repartition or to the target. No value is a tombstone.
@@ -82,6 +94,14 @@ private:
   // Both throw sql::data_error.
   static void check_group_key(const std::string& key);
   [[nodiscard]] std::string value_of(sql::values result) const;
+  [[nodiscard]] std::optional<std::string> key_of(const sql::value& given) const;
+  [[nodiscard]] std::optional<std::string>
+  key_of(const sql::group& of, const std::optional<sql::values>& result, sql::window_bounds window) const;
+
+  // -- rows that a snapshot has sent again ---
+  [[nodiscard]] bool checks_repeats(size_t source) const;
+  reports::earlier_rows::use_finder use_finder_of(size_t source);
+  bool is_counted_already(size_t source, const client::received& record);
 
   // Holds a record of an input back until the joined tables and its schemas are there.
   [[nodiscard]] std::function<bool(const client::received&)> gate_of(size_t source);
@@ -118,6 +138,8 @@ private:
   std::function<void()> on_first_record_;
   streams::topology app_;
   std::chrono::milliseconds grace_;
+  bool emits_updates_;
+  reports::earlier_rows* earlier_rows_;
   // -- with a tree ---
   sql::memory_budget memory_{SIZE_MAX, ""}; // its operators store nothing
   std::optional<sql::dataflow> operators_;

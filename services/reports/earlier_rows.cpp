@@ -10,13 +10,13 @@ namespace pessoa::reports {
 
 namespace {
 
-constexpr uint64_t value_count_mask = 0xff;
+constexpr uint64_t used_bit = 1;
 
 client::result<uint64_t> scan_entry(const client::received& record,
-                                    const earlier_rows::value_counter& count) {
-  PESSOA_TRY(const auto values, count(record));
-  return (std::hash<std::string_view>{}(record.key.value_or("")) & ~value_count_mask)
-         | std::min<uint64_t>(values, value_count_mask);
+                                    const earlier_rows::use_finder& find_use) {
+  PESSOA_TRY(const auto use, find_use(record));
+  return ((std::hash<std::string_view>{}(record.key.value_or("")) ^ use.digest) & ~used_bit)
+         | (use.is_used ? used_bit : 0);
 }
 
 bool is_known_repeat(const client::received& record) {
@@ -25,35 +25,40 @@ bool is_known_repeat(const client::received& record) {
 
 } // namespace
 
-bool earlier_rows::is_ready(const client::received& record, const value_counter& count) {
-  return !is_known_repeat(record) || advance(record, false, count).outcome.has_value();
+bool earlier_rows::is_ready(const client::received& record, const use_finder& find_use) {
+  return !is_known_repeat(record) || advance(record, false, find_use).outcome.has_value();
 }
 
 client::result<bool> earlier_rows::passes(const client::received& record, std::string_view setting,
-                                          const value_counter& count) {
-  if (!is_known_repeat(record))
-    return program::passes_repeat_policy(record, program::repeat_policy::stop, setting);
+                                          const use_finder& find_use) {
+  auto stop = program::passes_repeat_policy(record, program::repeat_policy::stop, setting);
+  if (!is_known_repeat(record)) return stop;
+  PESSOA_TRY(const bool is_known, has_used(record, find_use));
+  if (is_known) return false;
+  auto why = stop.error();
+  why.message += ", and the partition has no earlier record of it that this reader can use";
+  return why;
+}
+
+client::result<bool> earlier_rows::has_used(const client::received& record, const use_finder& find_use) {
   for (;;) {
-    auto& scan = advance(record, true, count);
+    auto& scan = advance(record, true, find_use);
     if (!scan.outcome) continue;
     if (const auto outcome = *scan.outcome; !outcome) {
       scans_.erase({std::string{record.topic}, record.partition});
       return outcome.error();
     }
-    PESSOA_TRY(const auto wanted, scan_entry(record, count));
+    PESSOA_TRY(const auto wanted, scan_entry(record, find_use));
     if (const auto found = std::ranges::lower_bound(scan.keys, wanted);
-        found == scan.keys.end() || *found > (wanted | value_count_mask)) {
-      auto why = program::passes_repeat_policy(record, program::repeat_policy::stop, setting).error();
-      why.message += ", and the partition has no earlier record of it that this reader can use";
-      return why;
-    }
+        found == scan.keys.end() || *found > (wanted | used_bit))
+      return false;
     scan.last_skipped = record.offset;
-    return false;
+    return true;
   }
 }
 
 earlier_rows::key_scan& earlier_rows::advance(const client::received& record, bool waits,
-                                              const value_counter& count) {
+                                              const use_finder& find_use) {
   const client::topic_partition at{std::string{record.topic}, record.partition};
   const auto snapshot = captured_row::header_of(record, "lsn");
   auto& scan = scans_[at];
@@ -61,7 +66,7 @@ earlier_rows::key_scan& earlier_rows::advance(const client::received& record, bo
   if (scan.snapshot != snapshot || record.offset < scan.end || record.offset <= scan.last_skipped)
     scan = {std::string{snapshot}, record.offset};
   if (scan.outcome) return scan;
-  if (const auto has_ended = read(at, scan, waits, count); !has_ended || *has_ended) {
+  if (const auto has_ended = read(at, scan, waits, find_use); !has_ended || *has_ended) {
     scan.outcome = has_ended ? client::result<void>{} : has_ended.error();
     scan.reader.reset();
     scan.sort_keys();
@@ -71,7 +76,7 @@ earlier_rows::key_scan& earlier_rows::advance(const client::received& record, bo
 }
 
 client::result<bool> earlier_rows::read(const client::topic_partition& at, key_scan& scan, bool waits,
-                                        const value_counter& count) const {
+                                        const use_finder& find_use) const {
   if (!scan.reader) {
     PESSOA_TRY(auto made, client::scan::open(cluster_, {.deleted = client::on_deleted::skip,
                                                         .settings = {{"isolation.level", "read_committed"},
@@ -83,7 +88,7 @@ client::result<bool> earlier_rows::read(const client::topic_partition& at, key_s
   PESSOA_TRY(const auto records, waits ? scan.reader->next() : scan.reader->poll({}));
   for (const auto& each : records)
     if (each.key && each.value) {
-      PESSOA_TRY(const auto entry, scan_entry(each, count));
+      PESSOA_TRY(const auto entry, scan_entry(each, find_use));
       scan.keys.push_back(entry);
     }
   if (scan.keys.size() > 2 * scan.sorted_keys) scan.sort_keys();

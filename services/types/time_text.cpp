@@ -192,15 +192,12 @@ std::optional<calendar_time> parse_calendar_time(std::string_view text) {
   return out;
 }
 
-std::optional<int64_t> parse_epoch_time(std::string_view number, std::optional<time_unit> unit) {
+std::optional<int64_t> parse_epoch_time(std::string_view number) {
   const auto parts = split_number(number);
   if (!parts) return std::nullopt;
-  if (!unit) {
-    const auto digits = count_whole_digits(*parts);
-    if (parts->negative || digits < 9 || digits > 20) return std::nullopt;
-    unit = static_cast<time_unit>((digits - 9) / 3);
-  }
-  const auto micros = shifted_integer(*parts, 6 - 3 * static_cast<int>(*unit));
+  const auto digits = count_whole_digits(*parts);
+  if (parts->negative || digits < 9 || digits > 20) return std::nullopt;
+  const auto micros = shifted_integer(*parts, 6 - 3 * static_cast<int>((digits - 9) / 3));
   if (!micros || *micros < time_micros_min || *micros > time_micros_max) return std::nullopt;
   return micros;
 }

@@ -28,11 +28,9 @@ struct calendar_time {
 // 2026-01-05, then optionally T or a space and 10:00, :05 and .25, then optionally Z, UTC, +01, +0100 or +01:00.
 std::optional<calendar_time> parse_calendar_time(std::string_view text);
 
-enum class time_unit : uint8_t { seconds, milliseconds, microseconds, nanoseconds };
-
-// A number since 1970. Without `unit` its size tells: seconds from 10^8, milliseconds from 10^11, microseconds from
-// 10^14 and nanoseconds from 10^17. A smaller number is then no time.
-std::optional<int64_t> parse_epoch_time(std::string_view number, std::optional<time_unit> unit = {});
+// A number since 1970. Its size tells the unit: seconds from 10^8, milliseconds from 10^11, microseconds from
+// 10^14 and nanoseconds from 10^17. A smaller number is no time.
+std::optional<int64_t> parse_epoch_time(std::string_view number);
 
 // RFC 3339 in UTC, with the fraction that it needs: 2026-01-05T10:00:05.25Z.
 std::string format_rfc3339(int64_t micros);

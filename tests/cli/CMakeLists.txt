@@ -7,4 +7,4 @@ pessoa_test(cli
 pessoa_test(kubernetes SOURCES kubernetes_access_test.cpp kubernetes_objects_test.cpp kubernetes_rules_test.cpp LINK pessoa_kubernetes)
 pessoa_test(status SOURCES status_test.cpp LINK pessoa_status)
 pessoa_test(mirror_source SOURCES mirror_source_test.cpp LINK pessoa_cli_core pessoa_cli_mirror_source PkgConfig::openssl)
-pessoa_test(expressions SOURCES expressions_test.cpp generated_expressions_test.cpp LINK pessoa_expressions)
+

@@ -16,6 +16,7 @@ from world import BINARY, PATIENCE
 FORGETFUL = ("-c", "cleanup.policy=compact", "-c", "segment.ms=100", "-c", "min.cleanable.dirty.ratio=0", "-c", "delete.retention.ms=1")
 MISSED = r"compaction has removed (tombstones between offsets \d+ and|a tombstone at offset) \d+ of shop.t-\d"
 ACCEPTANCE = r"pessoa group seek \S+ --accept-missed-deletions"
+COPY = ("sql", "--name", "copy", "INSERT INTO out SELECT * FROM shop.t")
 SET_BACK = "UPDATE pessoa_offsets SET next_offset = 0"
 
 
@@ -145,7 +146,7 @@ class PostgresSink(ForgetfulTopic):
         said = self.is_blocked(self.sink, MISSED).err
         self.follow(said, r"pessoa group seek [^;]*")
         self.ok("connect", "check", self.config(self.sink))
-        self.assertEqual(self.catch_up(self.sink).count("may have removed a tombstone at offset 2 of"), 2)
+        self.catch_up(self.sink)
         self.assertEqual(self.rows(), [1, 2, 3, 4, 5])
 
     @long_test
@@ -321,8 +322,8 @@ class OtherReaders(ForgetfulTopic):
 
         def count(machine, key):
             self.produce("orders", [{"n": 1}], "-k", key)
-            worker = self.spawn([BINARY, "streams", "run", "count", "--from", "orders", "--to", "counts", "--count", "n",
-                                 "--state-dir", self.path(machine)])
+            worker = self.spawn([BINARY, "sql", "--name", "count", "--state-dir", self.path(machine),
+                                 "INSERT INTO counts SELECT _key AS _key, count(*) AS n FROM orders GROUP BY _key"])
             self.read("counts", len(self.workers))
             self.assertEqual(worker.stop(), 0)
             return worker.log()
@@ -345,9 +346,14 @@ class OtherReaders(ForgetfulTopic):
         self.assertEqual(worker.stop(), 0)
         return worker.log()
 
+    def create_output(self):
+        """With retention, a copy takes record by record, and is no view."""
+        self.ok("topic", "create", "out", "-p", "1", "-c", "cleanup.policy=compact,delete", "-c", "retention.ms=86400000")
+
     def stops_until_its_remedy_is_followed(self, *arguments):
         command = [BINARY, *arguments]
         self.create()
+        self.create_output()
         self.put(1, 2, 3)
         self.run_until(command, [1, 2, 3])
         self.delete_unseen(2)
@@ -358,6 +364,7 @@ class OtherReaders(ForgetfulTopic):
         self.assertEqual(self.keys("out"), [1, 2, 3])
         self.follow(worker.log(), r"pessoa streams reset \S+ --yes")
         self.ok("topic", "delete", "out", "--yes")
+        self.create_output()
         self.assertNotIn("tombstone", self.run_until(command, [1, 3, 4]))
 
     def test_a_view_recovers(self):
@@ -371,8 +378,9 @@ class OtherReaders(ForgetfulTopic):
 
     @long_test
     def test_a_stream_application_that_is_moved_stops_until_it_may_keep_the_keys(self):
-        command = [BINARY, "streams", "run", "copy", "--from", "shop.t", "--to", "out"]
+        command = [BINARY, *COPY]
         self.create()
+        self.create_output()
         self.put(1, 2, 3)
         self.run_until(command, [1, 2, 3])
         self.delete_unseen(2)
@@ -387,30 +395,30 @@ class OtherReaders(ForgetfulTopic):
         self.run_until(command, [1, 2, 3, 4])
 
     def test_a_copy_without_offsets_goes_on_only_while_the_table_has_its_tombstones(self):
-        arguments = ["streams", "run", "copy", "--from", "shop.t", "--to", "out"]
+        self.create_output()
         self.ok("topic", "create", "shop.t", "-p", "1", "-c", "cleanup.policy=compact")
         self.put(1, 2, 3)
-        self.run_until([BINARY, *arguments], [1, 2, 3])
+        self.run_until([BINARY, *COPY], [1, 2, 3])
         self.ok("group", "delete", "copy", "--yes")
         self.delete(1)
-        self.assertNotIn("warning", self.run_until([BINARY, *arguments], [2, 3]))
+        self.assertNotIn("warning", self.run_until([BINARY, *COPY], [2, 3]))
         self.ok("group", "delete", "copy", "--yes")
         self.ok("topic", "alter", "shop.t", *FORGETFUL)
         self.delete_unseen(2)
         self.put(4)
-        said = self.fails(1, "(?s)offsets in the table shop.t are gone.*pessoa streams reset copy", *arguments).err
+        said = self.fails(1, "(?s)offsets in the table shop.t are gone.*pessoa streams reset copy", *COPY).err
         self.follow(said, r"pessoa group seek .* --to start")
-        self.run_until([BINARY, *arguments], [2, 3, 4])
+        self.run_until([BINARY, *COPY], [2, 3, 4])
         self.ok("group", "delete", "copy", "--yes")
-        self.fails(1, "are gone", *arguments)
+        self.fails(1, "are gone", *COPY)
         self.ok("topic", "delete", "out", "--yes")
         self.ok("streams", "reset", "copy", "--yes")
-        self.run_until([BINARY, *arguments], [3, 4])
+        self.create_output()
+        self.run_until([BINARY, *COPY], [3, 4])
 
     @long_test
     def test_a_stream_application_that_copies_a_table_stops(self):
-        self.stops_until_its_remedy_is_followed("streams", "run", "copy", "--from", "shop.t", "--to", "out", "--delete-unmatched",
-                                                "--where", "value->>'id' > 0")
+        self.stops_until_its_remedy_is_followed("sql", "--name", "copy", "INSERT INTO out SELECT * FROM shop.t WHERE id > 0")
 
     def test_a_backup_copies_the_partition_again_only_if_it_has_missed_deletions(self):
         def generation():

@@ -55,7 +55,7 @@ class SearchWorld(ConnectWorld):
             self.put_document(key or f"orders-0-{offset}", document, version_type="external", version=offset)
         if any(key for key, _ in records):
             self.ask("PUT", f"{self.index}/_mapping", {"_meta": {"pessoa": {"topic": "orders", "id": self.topic_id(), "partitions": 1}}})
-        self.catch_up({"sink.search": {**self.sink()["sink.search"], "index": self.index + "-unused", "where": "0"}})
+        self.catch_up({"sink.search": {**self.sink()["sink.search"], "index": self.index + "-unused", "select": "* WHERE false"}})
 
 
 class OnAnyServer(SearchWorld):
@@ -73,7 +73,7 @@ class OnAnyServer(SearchWorld):
         self.catch_up(self.sink())
         self.assertEqual(self.server.documents(self.index), expected)
         self.ok("connect", "reset", self.config(self.sink()), "search", "--yes")
-        self.catch_up(self.sink(where="value->>'n' = 1", key="CASE WHEN value IS NULL THEN 'other' ELSE key END"))
+        self.catch_up(self.sink(select="* FROM changes(orders) WHERE n = 1"))
         self.assertEqual(self.server.documents(self.index), expected)
 
     def test_bad_records_become_dead_letters(self):
@@ -142,8 +142,8 @@ class OnAnyServer(SearchWorld):
         self.put_records("orders", ("a", '{"n":1}'))
         self.check_finds(self.sink(on_bad_record="skip"), "has documents that the sink has not written")
         self.is_blocked(self.sink(), "has documents that the sink has not written")
-        self.ok("connect", "check", self.config(self.sink(key="NULL")))
-        self.catch_up(self.sink(key="NULL"))
+        self.ok("connect", "check", self.config(self.sink(select="*, NULL AS _key")))
+        self.catch_up(self.sink(select="*, NULL AS _key"))
         self.assertEqual(self.numbers(), [-1, 1])
 
     @long_test
@@ -166,7 +166,7 @@ class OnAnyServer(SearchWorld):
         self.put_records("orders", ("a", '{"n":2}'))
         self.check_finds(self.sink(), "is an alias")
 
-    def test_deleted_index_blocks_until_it_is_created(self):
+    def test_deleted_index_blocks_until_the_loss_is_accepted(self):
         self.put_records("orders", ("a", '{"n":0}'))
         worker = self.worker(self.config(self.sink(on_bad_record="skip")))
         self.until(lambda: [task["lag"] for task in self.tasks("search")] == [0], "the document arrives")
@@ -175,8 +175,10 @@ class OnAnyServer(SearchWorld):
         self.await_state("search", "blocked")
         self.assertIn("does not exist, but the sink", self.run_command("connect", "check", self.config(self.sink())).out.decode())
         self.ask("PUT", self.index, {})
+        self.until(lambda: "is new, but the sink" in worker.log(), "an empty index is refused too")
+        self.assertEqual(self.numbers(), [])
+        self.ask("PUT", f"{self.index}/_mapping", json.loads(re.search(r'\{"_meta".*?\}\}', worker.log())[0]))
         self.until(lambda: self.numbers() == [1], "the next document arrives")
-        self.assertEqual(worker.log().count("is new, and lacks the records"), 1)
 
     def test_faults_of_the_index_skip_no_record(self):
         self.ask("PUT", self.index, {})
@@ -278,7 +280,7 @@ class OnAnyServer(SearchWorld):
     def test_a_computed_id_needs_one_partition_or_a_key_of_one_member(self):
         self.ok("topic", "create", "orders", "-p", "2")
         self.put_records("orders", ('{"id":7}', '{"n":0}'))
-        for settings in {"select": "*, n AS _key"}, {"key": "value->>'n'"}, {"select": "*, _key.id AS _key"}:
+        for settings in {"select": "*, n AS _key"}, {"select": "*, _key.id AS _key"}:
             self.check_finds(self.sink(**settings), "may be the same in two of them")
         self.ok("topic", "columns", "orders", "--set", "-", stdin=b'{"columns": [], "open": true, "key": [{"name": "id"}]}')
         self.catch_up(self.sink(select="*, _key.id AS _key"))

@@ -37,7 +37,8 @@ class Chart(unittest.TestCase):
                               ({"podLabels": {"app.kubernetes.io/name": "x"}}, "remove it from podLabels"),
                               ({"external": {"enabled": True, "host": "h", "type": "LoadBalancer"}}, "{ordinal}"),
                               ({"console": {"enabled": True}}, "console.tlsSecret"),
-                              ({"queries": {"totals": {"config": "x"}}}, "sql"), ({"apply": {"prune": True}}, "need apply.file")):
+                              ({"queries": {"q": {"sql": "x"}}}, "[query.NAME]"), ({"connectors": {"c": {"config": "x"}}}, "pipelines"),
+                              ({"pipelines": {"p": {"replicas": 1}}}, "file"), ({"apply": {"prune": True}}, "need apply.file")):
             with self.subTest(values):
                 done = template(values)
                 self.assertNotEqual(done.returncode, 0)
@@ -48,16 +49,15 @@ class Chart(unittest.TestCase):
         blocks = re.findall(r"```yaml\n(.*?)```", (ROOT / "docs/kubernetes.md").read_text(), re.S)
         values = {key: value for block in blocks if "namespace:" not in block for key, value in yaml.safe_load(block).items()}
         objects = self.render(podMonitor={"enabled": True}, **values)
-        self.assertLessEqual({("Deployment", "pessoa-connector-capture"), ("Deployment", "pessoa-query-totals"),
-                              ("Service", "pessoa-2-external"), ("PodMonitor", "pessoa")}, set(objects))
+        self.assertLessEqual({("Deployment", "pessoa-pipeline-shop"), ("Service", "pessoa-2-external"), ("PodMonitor", "pessoa")},
+                             set(objects))
         self.assertEqual([each.get("data") for (kind, _), each in objects.items() if kind == "Secret"], [None])
         self.assertEqual(objects["ConfigMap", "pessoa-apply"]["data"]["apply.toml"], values["apply"]["file"])
-        self.assertEqual(sorted(objects["ConfigMap", "pessoa-connector-capture"]["data"]), ["ca.pem", "connect.toml"])
+        self.assertEqual(sorted(objects["ConfigMap", "pessoa-pipeline-shop"]["data"]), ["ca.pem", "pipeline.toml"])
 
     def pods(self, *flags, **values):
         """The templates of all kinds of pods, by the name of their part."""
-        objects = self.render(*flags, connectors={"c": {"config": "x"}}, queries={"q": {"sql": "x"}},
-                              console={"enabled": True, "insecure": True}, **values)
+        objects = self.render(*flags, pipelines={"p": {"file": "x"}}, console={"enabled": True, "insecure": True}, **values)
         return {each["metadata"]["labels"]["app.kubernetes.io/name"]: each["spec"]["template"]
                 for (kind, _), each in objects.items() if kind in ("StatefulSet", "Deployment", "Job")}
 

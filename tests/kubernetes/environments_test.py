@@ -3,7 +3,7 @@ import json
 import tempfile
 from pathlib import Path
 
-from helm_release import CHART, NAME, OLD_CHART, OLD_IMAGE, PESSOA, ReleaseTest, must, run, wait_until
+from helm_release import CHART, NAME, OLD_CHART, OLD_IMAGE, PESSOA, ReleaseTest, must, query, run, wait_until
 
 
 class Environments(ReleaseTest):
@@ -38,7 +38,7 @@ class Environments(ReleaseTest):
 
     def test_secured_dependency_of_the_last_release_keeps_its_name_and_its_worker(self):
         self.use_own_secret()
-        self.values |= {"replicas": 1, "apply": {"file": "[topics.a]\n"}, "queries": {"q": {"sql": "INSERT INTO b SELECT n FROM a"}}}
+        self.values |= {"replicas": 1, "apply": {"file": "[topics.a]\n"}, "pipelines": {"q": query("INSERT INTO b SELECT n FROM a")}}
         self.upgrade_parent(NAME, self.make_parent(OLD_CHART), image=OLD_IMAGE)
         parent = self.make_parent(CHART)
         self.assertIn(f"fullnameOverride to {NAME}", self.upgrade_parent(NAME, parent, fails=True))

@@ -69,6 +69,11 @@ def is_ready(pod):
         condition["type"] == "Ready" and condition["status"] == "True" for condition in pod["status"].get("conditions", []))
 
 
+def query(sql):
+    """The values of a pipeline with one query."""
+    return {"file": f"[query.only]\nsql = {json.dumps(sql)}\n"}
+
+
 class ReleaseTest(unittest.TestCase):
     helm_program = "helm"
     chart = CHART

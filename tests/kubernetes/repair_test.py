@@ -1,7 +1,7 @@
 """A failed upgrade is repaired by the next, which leaves nothing of it."""
 import json
 
-from helm_release import NAME, ReleaseTest
+from helm_release import NAME, ReleaseTest, query
 from testbed.layout import HELM_3
 
 
@@ -25,10 +25,10 @@ class Repair(ReleaseTest):
             settings={"auto-create": "on"}, external={"enabled": True, "host": "h", "firstNodePort": first_node_port},
             podLabels={"team": "data"}, serviceAccountAnnotations={"role": "r"}, resources={"limits": {"memory": "2Gi"}},
             topologySpreadConstraints=[{"topologyKey": "rack", "maxSkew": 1, "whenUnsatisfiable": "ScheduleAnyway"}],
-            tolerations=[{"operator": "Exists"}], queries={"q": {"sql": "INSERT INTO b SELECT * FROM a"}},
+            tolerations=[{"operator": "Exists"}], pipelines={"q": query("INSERT INTO b SELECT * FROM a")},
             apply={"file": "[topics.a]\npartitons = 1\n"})
         self.assertIn("did you mean partitions", printed)
-        self.assertEqual(self.kubectl("get", "deployment", f"{NAME}-query-q", "--output=jsonpath={.spec.replicas}"), "1")
+        self.assertEqual(self.kubectl("get", "deployment", f"{NAME}-pipeline-q", "--output=jsonpath={.spec.replicas}"), "1")
         self.upgrade()
         self.assertEqual(self.snapshot(), before)
         self.assertEqual(self.report("user", "list"), [])

@@ -3,11 +3,12 @@ import json
 import re
 import shlex
 
-from helm_release import CHART, IMAGE, NAME, OLD_CHART, OLD_IMAGE, PESSOA, ReleaseTest, environment, must, run, wait_until
+from helm_release import CHART, IMAGE, NAME, OLD_CHART, OLD_IMAGE, PESSOA, ReleaseTest, environment, must, query, run, wait_until
 from ledger import Load
 
 TOPICS = {"file": "[topics.orders]\n[topics.payroll]\n"}
-TOTALS = {"totals": {"sql": "INSERT INTO totals SELECT shop, sum(amount) AS total FROM orders GROUP BY shop"}}
+STATEMENT = "INSERT INTO totals SELECT shop, sum(amount) AS total FROM orders GROUP BY shop"
+TOTALS = {"totals": query(STATEMENT)}
 ORDER = '{"shop": "a", "amount": 2}\n'
 
 
@@ -20,20 +21,20 @@ class Security(ReleaseTest):
         self.assertEqual(self.as_stranger("topic", "create", "first", "--client-settings", login)[0], 0)
 
         def copy_of(topic):
-            return {"copy": {"config": f'[sink.copy]\ntype = "file"\ntopics = ["{topic}"]\ndirectory = "/tmp/copy"\n'}}
+            return {"copy": {"file": f'[sink.copy]\ntype = "file"\ntopics = ["{topic}"]\ndirectory = "/tmp/copy"\n'}}
 
-        self.upgrade(apply=TOPICS, queries=TOTALS, connectors=copy_of("payroll"), registry={"enabled": True, "insecure": True})
+        self.upgrade(apply=TOPICS, pipelines=TOTALS | copy_of("payroll"), registry={"enabled": True, "insecure": True})
         self.pessoa("produce", "orders", stdin=ORDER)
         self.await_records("totals", '"total":2')
-        query, connector = self.login_of("query-totals"), self.login_of("connector-copy")
-        self.assertEqual(self.readable_with(query), ["orders", "totals"])
+        connector = self.login_of("pipeline-copy")
+        self.assertEqual(self.readable_with(self.login_of("pipeline-totals")), ["orders", "totals"])
         self.assertEqual(self.readable_with(connector), ["payroll"])
         self.assertNotIn("password", self.read_secret(f"{NAME}-logins")[f"{NAME}-registry"])
 
-        self.upgrade(queries={}, connectors=copy_of("totals"))
+        self.upgrade(pipelines=copy_of("totals"))
         self.assertEqual(self.readable_with(connector), ["totals"])
-        self.assertEqual([user["name"] for user in self.report("user", "list")], ["ana", f"chart.{NAME}-connector-copy"])
-        self.assertNotIn(f"{NAME}-query-totals", self.read_secret(f"{NAME}-logins"))
+        self.assertEqual([user["name"] for user in self.report("user", "list")], ["ana", f"chart.{NAME}-pipeline-copy"])
+        self.assertNotIn(f"{NAME}-pipeline-totals", self.read_secret(f"{NAME}-logins"))
 
     def check_closed(self):
         """On the ports for Pessoa's clients, Kafka's clients, metrics and peers."""
@@ -59,7 +60,7 @@ class Security(ReleaseTest):
                 if self.as_stranger("consume", topic, "-e", "--client-settings", login)[0] == 0]
 
     def test_workers_follow_a_rotation_of_the_secret(self):
-        self.upgrade(replicas=1, apply=TOPICS, queries=TOTALS)
+        self.upgrade(replicas=1, apply=TOPICS, pipelines=TOTALS)
         old, new = self.read_secret(NAME)["secret"], must(PESSOA, "security", "secret")
         for lines in ([old, new], [new]):
             self.kubectl("patch", "secret", NAME, "--patch", json.dumps({"stringData": {"secret": "".join(lines)}}))
@@ -76,10 +77,10 @@ class Security(ReleaseTest):
         self.chart = CHART
 
     def test_open_release_is_secured_by_one_upgrade(self):
-        self.install_last_release(replicas=1, apply=TOPICS, queries=TOTALS)
+        self.install_last_release(replicas=1, apply=TOPICS, queries={"totals": {"sql": STATEMENT}})
         self.pessoa("produce", "orders", stdin=ORDER)
         self.await_records("totals", '"total":2')
-        self.upgrade(image=IMAGE)
+        self.upgrade(image=IMAGE, queries={}, pipelines=TOTALS)
         self.assertNotEqual(self.as_stranger("topic", "list")[0], 0)
         self.pessoa("produce", "orders", stdin=ORDER)
         self.await_records("totals", '"total":4')
@@ -96,13 +97,13 @@ class Security(ReleaseTest):
         self.assertEqual(self.pessoa("consume", "orders", "-e"), ORDER)
 
     def test_workers_whose_prefixes_nest_are_refused(self):
-        queries = {"a": {"sql": "INSERT INTO totals SELECT * FROM eu"}, "b": {"sql": 'INSERT INTO "totals.eu" SELECT * FROM payroll'}}
-        self.assertIn("sql-totals.eu.*", self.failing_upgrade(replicas=1, queries=queries))
+        queries = {"a": query("INSERT INTO totals SELECT * FROM eu"), "b": query('INSERT INTO "totals.eu" SELECT * FROM payroll')}
+        self.assertIn("sql-totals.eu.*", self.failing_upgrade(replicas=1, pipelines=queries))
         self.assertFalse(self.node_pods())
 
     def test_sink_of_all_topics_is_refused(self):
-        lake = {"lake": {"config": '[sink.lake]\ntype = "iceberg"\ntopics = ["*"]\nto = "/tmp/lake"\n'}}
-        self.assertIn("would also open connect.*", self.failing_upgrade(replicas=1, connectors=lake))
+        lake = {"lake": {"file": '[sink.lake]\ntype = "iceberg"\ntopics = ["*"]\nto = "/tmp/lake"\n'}}
+        self.assertIn("would also open connect.*", self.failing_upgrade(replicas=1, pipelines=lake))
         self.assertFalse(self.node_pods())
 
     def test_clients_without_a_login_keep_a_release_open(self):

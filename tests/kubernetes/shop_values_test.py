@@ -5,7 +5,7 @@ import re
 import signal
 
 from checker import compare, rows_of
-from helm_release import NAME, NEXT_IMAGE, ReleaseTest, must, wait_until
+from helm_release import NAME, NEXT_IMAGE, ReleaseTest, must, query, wait_until
 from pipeline import CAPTURED, HERE, QUERIES, RESULTS
 from postgres import Postgres
 from programs import Failure
@@ -25,27 +25,29 @@ def file_to_apply():
 class Shop(ReleaseTest):
     def test_shop_runs_from_the_values_alone(self):
         self.start_database()
-        connectors = {}
+        pipelines = {}
         for name in ("capture", "reporting"):
             self.create_secret(name, DATABASE_PASSWORD=self.database.passwords[name])
             config = (HERE / f"{name}.toml").read_text().replace("127.0.0.1:$port", f"{GATEWAY}:{self.database.port}")
             config = re.sub(r'(?m)^(url = ".*)"$', r'\1?sslmode=disable"', config)
-            connectors[name] = {"config": config, "envSecret": name}
-        queries = {name: {"sql": (HERE / "queries" / f"{name}.sql").read_text(), "args": flags} for name, flags in QUERIES.items()}
-        self.upgrade(apply={"file": file_to_apply(), "files": {"sale.avsc": (HERE / "sale.avsc").read_text()}}, connectors=connectors,
-                     queries=queries)
+            pipelines[name] = {"file": config, "envSecret": name}
+        for name, flags in QUERIES.items():
+            settings = "".join(f"{key} = {json.dumps(value or True)}\n" for key, _, value in (flag[2:].partition("=") for flag in flags))
+            pipelines[name] = {"file": f'[query.{name}]\nfile = "query.sql"\n{settings}',
+                               "files": {"query.sql": (HERE / "queries" / f"{name}.sql").read_text()}}
+        self.upgrade(apply={"file": file_to_apply(), "files": {"sale.avsc": (HERE / "sale.avsc").read_text()}}, pipelines=pipelines)
         self.database.trade(300)
         wait_until(self.first_difference)
 
-        wrong = queries | {"wrong": {"sql": "INSERT INTO wrong SELEC 1"}}
-        self.assertRegex(self.failing_upgrade(queries=wrong), f"(?s)syntax error at or near.*{NAME}-query-wrong")
+        wrong = pipelines | {"wrong": query("INSERT INTO wrong SELEC 1")}
+        self.assertRegex(self.failing_upgrade(pipelines=wrong), f"(?s)syntax error at or near.*{NAME}-pipeline-wrong")
 
         self.create_secret("unpaid", settings=self.in_node("pessoa", "user", "create", "unpaid"))
         for operation, resource, name in RIGHTS["unpaid"]:
             self.pessoa("acl", "add", "unpaid", operation, f"--{resource}", name)
-        queries["unpaid"]["loginSecret"] = "unpaid"
-        self.upgrade(image=NEXT_IMAGE)
-        self.assertNotIn(f"chart.{NAME}-query-unpaid", self.pessoa("user", "list"))
+        pipelines["unpaid"]["loginSecret"] = "unpaid"
+        self.upgrade(image=NEXT_IMAGE, pipelines=pipelines)
+        self.assertNotIn(f"chart.{NAME}-pipeline-unpaid", self.pessoa("user", "list"))
         self.database.trade(100)
         wait_until(self.first_difference)
 

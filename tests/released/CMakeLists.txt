@@ -75,6 +75,10 @@ foreach(release IN LISTS releases)
     released_test(offsets COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/released_data_test.py
       Released.test_offsets_of_63af63f_are_read_in_kafkas_format)
     set_tests_properties(released.${release}.offsets PROPERTIES RESOURCE_LOCK released-addresses)
+  elseif(release STREQUAL "ed998e20")
+    released_test(flags STARTS pessoa-streams COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/released_data_test.py
+      Released.test_the_flags_of_ed998e20_go_on_in_sql)
+    set_tests_properties(released.${release}.flags PROPERTIES RESOURCE_LOCK released-addresses)
   endif()
 endforeach()
 

@@ -194,9 +194,12 @@ class Table(DatabaseWorld):
         self.until(lambda: '{"id": 2}' not in {each["key"] for each in self.records("shop.t")}, "the tombstone is removed")
         self.put(4)
 
-    def test_the_deletion_mark_of_0_4_only_causes_a_warning(self):
+    def test_the_deletion_mark_of_0_4_blocks_until_it_is_accepted(self):
         self.open("0.4", "deletion_mark")
-        self.assertRegex(self.catch_up(self.sink()), "may have removed .*TRUNCATE")
+        said = self.fails(1, "(?s)may have removed .*TRUNCATE", "connect", "run", self.config(self.sink()), "-e").err.decode()
+        self.assertEqual(self.copied(), [1, 2, 3])
+        self.ok(*re.search("pessoa (group seek [^;]*)", said)[1].split())
+        self.catch_up(self.sink())
         self.assertEqual(self.copied(), [1, 2, 3, 4])
 
     def check_blocks_at_a_replaced_topic(self, release):

@@ -7,6 +7,7 @@ import runpy
 import shutil
 import signal
 import subprocess
+import time
 import unittest
 
 from offset_records import read_offsets
@@ -29,18 +30,39 @@ class Released(World):
         self.assertRegex(said, r"(?m)^[1-9]\d* data dir")
         self.assertNotIn("left out", said)
 
-    def test_offsets_of_63af63f_are_read_in_kafkas_format(self):
-        release, home = RELEASE, pathlib.Path(self.root)
-        script = runpy.run_path(str(release / "cluster.py"))
+    def start_killed(self):
+        home = pathlib.Path(self.root)
+        script = runpy.run_path(str(RELEASE / "cluster.py"))
         cluster = script["Cluster"](BINARY, home)
-        lock = (release / "cluster.py").open()
+        lock = (RELEASE.parent / "63af63f" / "cluster.py").open()
         self.addCleanup(lock.close)
         fcntl.flock(lock, fcntl.LOCK_EX)  # its nodes have fixed addresses
         self.addCleanup(cluster.end, signal.SIGKILL)
-        self.ends_well("tar", "-I", "zstd", "-xf", release / "killed.tar.zst", "-C", home)
+        self.ends_well("tar", "-I", "zstd", "-xf", RELEASE / "killed.tar.zst", "-C", home)
         for node in script["NODES"]:
             cluster.start(node)
         cluster.wait()
+        return cluster
+
+    def test_the_flags_of_ed998e20_go_on_in_sql(self):
+        def totals():
+            lines = (line.split("\t") for line in cluster.run("consume", "tallies", "--latest").splitlines())
+            return {key: json.loads(value) for key, value in lines}
+
+        cluster = self.start_killed()
+        statement = "INSERT INTO tallies SELECT _key AS _key, count(*) AS n, sum(cents) AS cents FROM sales GROUP BY _key"
+        cluster.run("produce", "sales", "-f", r"%k\t%v\n", text="".join(f'k{i % 10}\t{{"cents":0.1}}\n' for i in range(30)))
+        worker = self.enterContext(subprocess.Popen([BINARY, "sql", "--name", "tally", "--state-dir", self.path("state"), statement],
+                                                    env=cluster.env))
+        self.addCleanup(worker.kill)
+        expected = {f"k{i}": {"n": 103, "cents": 200.3} for i in range(10)}
+        deadline = time.monotonic() + PATIENCE
+        while totals() != expected and worker.poll() is None and time.monotonic() < deadline:
+            time.sleep(0.2)
+        self.assertEqual(totals(), expected)
+
+    def test_offsets_of_63af63f_are_read_in_kafkas_format(self):
+        home = self.start_killed().home
         wanted = {(name.removeprefix("group "), topic, partition): offset
                   for name, offsets in json.loads((home / "wanted.json").read_text()).items() if name.startswith("group ")
                   for topic, partition, offset in offsets}

@@ -1,4 +1,6 @@
-"""Continuous queries and applications of the command go on from the state that earlier releases left, and write no result twice."""
+"""Continuous queries go on from the state that earlier releases left, also that of flags, and write no result twice."""
+import base64
+import struct
 import unittest
 from decimal import Decimal
 
@@ -198,35 +200,49 @@ class Flags(QueryWorld):
     """Each window is open with records of both shops when the old worker stops."""
     OLD = [{"shop": shop, "at": MIDNIGHT + 1000 * second, "cents": second} for second in (0, 10, 65, 80, 93) for shop in "ab"]
     NEW = [{"shop": shop, "at": MIDNIGHT + 1000 * second, "cents": second} for second in (100, 110, 170) for shop in "ab"]
-    # The flags of each kind, and its windows in seconds. A session's end is the time of its last record.
-    WINDOWS = {"tumbling": (["--window", "1m"], [(0, 60), (60, 120), (120, 180)]),
-               "hopping": (["--window", "1m", "--advance", "30s"], [(start, start + 60) for start in range(-30, 180, 30)]),
-               "sessions": (["--session", "20s"], [(0, 10), (65, 110), (170, 170)])}
-    COUNT = ("count", "--from", "orders", "--to", "out", "--count", "n")
+    # The flags of each kind, its SQL, and its windows in seconds. A session's end is the time of its last record.
+    WINDOWS = {"tumbling": (["--window", "1m"], "tumble(at, '1 minute')", [(0, 60), (60, 120), (120, 180)]),
+               "hopping": (["--window", "1m", "--advance", "30s"], "hop(at, '1 minute', every => '30 seconds')",
+                           [(start, start + 60) for start in range(-30, 180, 30)]),
+               "sessions": (["--session", "20s"], "session(at, '20 seconds')", [(0, 10), (65, 110), (170, 170)])}
+    BOUNDS = ", ".join(f"(extract(epoch FROM window_{name}) * 1000)::bigint AS {name}" for name in ("start", "end"))
+    TOTALS = "max(cents) AS max, count(*) AS n, sum(cents) AS sum, min(cents) AS min, avg(cents) AS mean"
+    LAST = {"shop": "c", "at": MIDNIGHT + 3600_000, "cents": 0}
+    COUNT = "INSERT INTO out SELECT {} count(*) AS n FROM orders GROUP BY _key"
 
-    def check_windows(self, until):
-        """Runs each application, whose results must then be the windows that end before this second."""
-        totals = [word for name in ("sum", "min", "max", "mean") for word in (f"--{name}", f"{name}=value->>'cents'")]
-        for name, (flags, windows) in self.WINDOWS.items():
-            expected = []
-            for start, end in (window for window in windows if window[1] < until):
-                cents = [sale["cents"] for sale in self.OLD + self.NEW
-                         if sale["shop"] == "a" and start <= sale["cents"] < end + (name == "sessions")]
-                expected += [(shop, {"start": MIDNIGHT + 1000 * start, "end": MIDNIGHT + 1000 * end, "n": len(cents), "sum": sum(cents),
-                                     "min": min(cents), "max": max(cents), "mean": Decimal(sum(cents)) / len(cents)}) for shop in "ab"]
-            self.settle(name, name, len(expected), "streams", "run", name, "--from", "sales", "--to", name, "--key", "value->>'shop'",
-                        "--time", "value->>'at'", "--count", "n", *totals, *flags, *PROMPT)
-            self.assertCountEqual(self.written(name), expected, name)
+    def expected(self, name, until):
+        """The windows that end before this second."""
+        out = []
+        for start, end in (window for window in self.WINDOWS[name][2] if window[1] < until):
+            cents = [sale["cents"] for sale in self.OLD + self.NEW
+                     if sale["shop"] == "a" and start <= sale["cents"] < end + (name == "sessions")]
+            out += [(shop, {"start": MIDNIGHT + 1000 * start, "end": MIDNIGHT + 1000 * end, "n": len(cents), "sum": sum(cents),
+                            "min": min(cents), "max": max(cents), "mean": Decimal(sum(cents)) / len(cents)}) for shop in "ab"]
+        return out
+
+    def in_sql(self, name, totals=TOTALS, window=None):
+        return ("sql", "--name", name, *PROMPT, f"""INSERT INTO {name} SELECT shop AS _key, {self.BOUNDS}, {totals}
+                                                    FROM sales GROUP BY shop, {window or self.WINDOWS[name][1]}""")
+
+    def check_windows(self, name):
+        expected = self.expected(name, 3600)
+        self.settle(name, name, len(expected), *self.in_sql(name))
+        self.assertCountEqual(self.written(name), expected, name)
+        self.assertNotIn(f"{name}.by-key".encode(), self.ok("topic", "list").out)
 
     @made_by("0.4", "0.6")
     def make_windows(self):
         self.stream("sales", self.OLD)
-        self.check_windows(until=93)
+        totals = [word for name in ("sum", "min", "max", "mean") for word in (f"--{name}", f"{name}=value->>'cents'")]
+        for name, (flags, _, _) in self.WINDOWS.items():
+            self.settle(name, name, len(self.expected(name, 93)), "streams", "run", name, "--from", "sales", "--to", name,
+                        "--key", "value->>'shop'", "--time", "value->>'at'", "--count", "n", *totals, *flags, *PROMPT)
 
     def check_windows_close_with_all_their_records(self, release):
         self.open(release, "windows")
-        self.produce("sales", [*self.NEW, {"shop": "c", "at": MIDNIGHT + 3600_000, "cents": 0}])
-        self.check_windows(until=3600)
+        self.produce("sales", [*self.NEW, self.LAST])
+        for name in self.WINDOWS:
+            self.check_windows(name)
 
     def test_windows_of_0_4(self):
         self.check_windows_close_with_all_their_records("0.4")
@@ -234,24 +250,51 @@ class Flags(QueryWorld):
     def test_windows_of_0_6(self):
         self.check_windows_close_with_all_their_records("0.6")
 
+    def test_records_that_wait_in_the_repartition_count_once(self):
+        def waiting(sale):
+            operands = b"=\0" + 4 * struct.pack("<bq", 1, sale["cents"])
+            return {"key": sale["shop"], "value": {"base64": base64.b64encode(operands).decode()}, "timestamp": sale["at"]}
+
+        self.open("0.6", "windows")
+        self.put("hopping.by-key.repartition", [waiting(sale) for sale in self.NEW[:4]])
+        self.produce("sales", [*self.NEW[4:], self.LAST])
+        self.check_windows("hopping")
+
+    def test_a_statement_that_does_not_fit_changes_nothing(self):
+        self.open("0.6", "windows")
+        self.produce("sales", [*self.NEW, self.LAST])
+        for reason, arguments in (("size 60000 ms", self.in_sql("tumbling", window="tumble(at, '2 minutes')")),
+                                  (r"no total for sum\(cents\)", self.in_sql("tumbling", "sum(cents) AS max")),
+                                  (r"no total for sum\(cents\)", self.in_sql("tumbling", "2 * sum(cents) AS sum")),
+                                  ("other operators", ("sql", "--name", "tumbling", "INSERT INTO tumbling SELECT * FROM sales"))):
+            self.fails(1, f"(?s){reason}.*streams reset tumbling", *arguments)
+        self.check_windows("tumbling")
+
     @made_by("0.4")
     def make_count(self):
         """Without --key it has no repartition topic, and its workers left no reports."""
         self.stream("orders", partitions=2)
         self.put("orders", [(key, {}) for key in "abcd"])
-        self.settle("count", "out", 4, "streams", "run", *self.COUNT)
+        self.settle("count", "out", 4, "streams", "run", "count", "--from", "orders", "--to", "out", "--count", "n")
 
-    def test_a_count_goes_on_without_a_repartition_and_begins_to_report(self):
+    def test_a_count_without_a_repartition_goes_on_and_begins_to_report(self):
         def described(*names):
             return list(map(self.ok("streams", "describe", "count", "--output", "json").json().get, names))
 
         self.open("0.4", "count")
         self.assertEqual(described("condition", "statement", "counts"), ["inactive", None, None])
+        for count, key in enumerate("bd", 5):
+            self.put("orders", [(key, {})])
+            self.settle("count", "out", count, "sql", "--name", "count", self.COUNT.format("_key AS _key,"))
+        self.assertCountEqual(self.written("out"), [*((key, {"n": 1}) for key in "abcd"), ("b", {"n": 2}), ("d", {"n": 2})])
+        self.assertIn("count(*)", described("statement")[0])
+
+    def test_results_under_other_keys_replace_the_former_ones(self):
+        self.open("0.4", "count")
+        self.ok("topic", "alter", "out", "-c", "cleanup.policy=compact")
         self.put("orders", [("b", {})])
-        self.settle("count", "out", 5, "streams", "run", *self.COUNT)
-        self.assertCountEqual(self.written("out"), [*((key, {"n": 1}) for key in "abcd"), ("b", {"n": 2})])
-        self.assertNotIn(b"repartition", self.ok("topic", "list").out)
-        self.assertIn("--count", described("statement")[0])
+        self.settle("count", "out", 4 + 8 + 1, "sql", "--name", "count", self.COUNT.format(""))
+        self.assertEqual(self.results("out"), {f'{{"_key":"{key}"}}': {"n": 1 + (key == "b")} for key in "abcd"})
 
 
 if __name__ == "__main__":

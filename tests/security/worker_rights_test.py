@@ -53,6 +53,26 @@ class WorkerRights(SecuredWorld):
         self.fails(5, "connect.lines", "consume", "connect.lines", "-e", *query)
         self.fails(5, "orders", "produce", "orders", *query, stdin=b"{}\n")
 
+    def test_a_team_runs_a_query_within_its_prefix_and_another_user_goes_on_with_it(self):
+        def count_to(total, *login):
+            self.ok("produce", "pay.in", stdin=b"{}\n")
+            with subprocess.Popen([BINARY, "sql", statement, *login], env=self.env) as process:
+                try:
+                    self.await_everywhere(lambda _: f'{{"n":{total}}}'.encode() in self.run_command("consume", "pay.out", "-e").out)
+                finally:
+                    process.terminate()
+
+        self.node()
+        self.ok("topic", "create", "pay.in")
+        statement = "INSERT INTO pay.out SELECT count(*) AS n FROM pay.in"
+        team = self.user_with("pay", [f"all {kind} pay.*" for kind in ("topic", "group", "transactional-id")])
+        count_to(1, *team)
+        count_to(2)
+        self.assertEqual(self.ok("consume", "pay.out", "-e").out, b'{"n":1}\n{"n":2}\n')
+        self.assertNotIn(b"sql-", self.ok("topic", "list").out)
+        self.ok("streams", "delete", "pay.out.query", "--yes")
+        self.fails(5, "cannot see whether the query sql-pay.out", "sql", statement, *team)
+
     def test_each_kind_of_query_runs_and_reads_nothing_of_one_whose_name_extends_its_own(self):
         self.node()
         self.ok("topic", "create", "salaries", "-p", "1", "--config", "cleanup.policy=compact")

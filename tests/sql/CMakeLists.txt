@@ -30,7 +30,7 @@ foreach(part nested pipeline_oracle table_faults table_oracle table_size table_u
   pessoa_starts(pessoa-streams sql.${part})
 endforeach()
 pessoa_starts(pessoa-connect sql.pipeline_oracle)
-foreach(part adoption arrays cuts json key_lookup nested_streams samples saved_views special_values stored_views)
+foreach(part adoption arrays cuts json key_lookup nested_streams record_parts samples saved_views special_values stored_views)
   add_test(NAME sql.${part} COMMAND ${PESSOA_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/sql_${part}_test.py)
   set_tests_properties(sql.${part} PROPERTIES ENVIRONMENT "${environment}" TIMEOUT 600 PROCESSORS ${busy_slots})
   pessoa_starts(pessoa-streams sql.${part})

@@ -173,17 +173,22 @@ class Continuous(Types):
         self.await_rows("out", {"n": 2})
 
     @long_test
-    def test_a_changed_type_in_the_filter_of_a_stream_applies_to_later_records(self):
+    def test_a_changed_type_in_the_filter_of_a_stream_stops_it_until_that_is_accepted(self):
         self.priorities("low", "medium", "high", a="high", b="high", c="low")
         statement = "INSERT INTO out SELECT count(*) AS n FROM changes(t) WHERE p > 'medium'"
         worker = self.insert(statement)
         self.await_rows("out", {"n": 2})
         self.describe("t", p=enum("high", "medium", "low"))
-        self.await_log(worker, "the type or the default of p in t has changed, which applies only to later records")
-        self.put("t", [("d", {"p": "low"})])
-        self.await_rows("out", {"n": 3})
-        self.end([worker])
-        self.start_over(worker.log())
+        said = self.await_failure(worker)
+        self.assertRegex(said, "(?s)the type or the default of p in t has changed.*--accept-changed-types")
+        for count, flags in (3, ["--accept-changed-types"]), (4, []):
+            worker = self.insert(statement, *flags)
+            self.put("t", [("d", {"p": "low" if count == 3 else "medium"}), ("d", {"p": "medium" if count == 3 else "low"})])
+            self.await_rows("out", {"n": count})
+            self.end([worker])
+        self.start_over(said)
+        self.ok("topic", "delete", "t", "--yes")
+        self.priorities("high", "medium", "low", c="low", d="low")
         self.insert(statement)
         self.await_rows("out", {"n": 2})
 

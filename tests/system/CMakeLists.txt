@@ -2,8 +2,8 @@
 add_executable(plain_client plain_client.cpp)
 target_link_libraries(plain_client PRIVATE pessoa_wire)
 set(files apply apply_rights backup_queues bucket_catalogs bucket_command bucket_unsaved
-  cluster cold_reads compaction consume coordinator csv_types dev erasure events expressions files formats group_lag group_list hints http index kafka kill leases listeners lost_files machine manual
-  monitoring names offsets queue queue_command queue_dead queue_metrics reach reader_floors records recover rejoin settings_doc settings_files start streams tables topic tutorial)
+  cluster cold_reads compaction consume coordinator csv_types dev erasure events files formats group_lag group_list hints http index kafka kill leases listeners lost_files machine manual
+  monitoring names offsets queue queue_command queue_dead queue_metrics reach reader_floors records recover rejoin search settings_doc settings_files start streams tables topic tutorial)
 foreach(file ${files})
   add_test(NAME system.${file} COMMAND ${PESSOA_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/${file}_test.py)
   set_tests_properties(system.${file} PROPERTIES
@@ -41,9 +41,9 @@ set_tests_properties(system.retention system.nearby system.evicted system.load s
   ENVIRONMENT "PESSOA_BIN=$<TARGET_FILE:pessoa>;PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/security:${CMAKE_SOURCE_DIR}/kafka")
 
 set(every_command system.hints system.manual) # they walk through the help
-pessoa_starts(pessoa-streams ${every_command} system.erasure system.evicted system.expressions system.index system.leases system.load system.mirror_promotion system.names system.nearby system.offsets system.owners
-  system.mirror_clients system.records system.retention system.streams system.tables system.tutorial system.views_travel)
-pessoa_starts(pessoa-connect ${every_command} system.erasure system.settings_files system.evicted system.expressions system.mirror_clients system.mirror_promotion)
-pessoa_starts(pessoa-console ${every_command})
+pessoa_starts(pessoa-streams ${every_command} system.erasure system.evicted system.index system.leases system.load system.mirror_promotion system.names system.nearby system.offsets system.owners
+  system.mirror_clients system.records system.retention system.search system.streams system.tables system.tutorial system.views_travel)
+pessoa_starts(pessoa-connect ${every_command} system.search system.erasure system.settings_files system.evicted system.mirror_clients system.mirror_promotion)
+pessoa_starts(pessoa-console ${every_command} system.search)
 pessoa_starts(pessoa-sim ${every_command} system.settings_files)
 pessoa_limit_programs()

@@ -27,12 +27,10 @@ SEES: dict[str, set[str]] = {
     "services/reports": PROGRAM | {"services/streams"},
     "services/schemas": PROGRAM | {"services/registry"},
     "services/load": PROGRAM | {"services/registry", "services/schemas"},
-    "services/expressions": PROGRAM,
     "services/backup": PROGRAM | {"services/registry", "services/reports"},
     "services/mirror": PROGRAM | {"services/registry", "services/reports", "services/backup", "kafka"},
     "services/query": PROGRAM | {"services/streams", "services/sql", "services/registry", "services/reports", "services/schemas"},
-    "services/connect": PROGRAM | {"services/sql", "services/registry", "services/reports", "services/schemas", "services/expressions",
-                                   "services/jobs"},
+    "services/connect": PROGRAM | {"services/sql", "services/registry", "services/reports", "services/schemas", "services/jobs"},
     "services/view": {"schema", "persistence", "client", "services/sql", "services/query", "services/connect", "services/streams"},
     "services/lake": PROGRAM | {"services/registry", "services/connect"},
     "services/jobs": PROGRAM | {"services/registry", "services/schemas"},
@@ -44,7 +42,7 @@ SEES: dict[str, set[str]] = {
     "tools/dev": PROGRAM | {"kafka", "node"},
     "tools/kubernetes": PROGRAM | {"node"},
     "tools/cli": PROGRAM | {"kafka", "node", "services/streams", "services/sql", "services/registry", "services/reports",
-                            "services/schemas", "services/expressions", "services/backup", "services/mirror", "services/query",
+                            "services/schemas", "services/backup", "services/mirror", "services/query",
                             "services/load", "services/connect", "services/view", "services/jobs", "tools/dev", "tools/kubernetes",
                             "tools/status"},
     "testkit": {"schema", "actors", "node", "client", "services/streams", "simulations"},
@@ -59,13 +57,12 @@ WITHOUT_CAF = ("api/", "kafka/", "node/kafka/", "node/rpc/")
 SEES_ALL = {"simulations", "tests", "bench"}
 
 LIBRARIES = {"caf": ("caf/",), "capnp": ("capnp/", ".capnp.h"), "kj": ("kj/",), "leveldb": ("leveldb/",),
-             "re2": ("re2/",), "sqlite": ("sqlite3.h",), "libpq": ("libpq-fe.h",), "curl": ("curl/",), "boost": ("boost/",),
+             "re2": ("re2/",), "libpq": ("libpq-fe.h",), "curl": ("curl/",), "boost": ("boost/",),
              "pg_query": ("pg_query",), "cctz": ("cctz/",), "arrow": ("arrow/", "parquet/")}
 
 # Libraries that a single source wraps for each purpose; no other file includes them.
 WRAPPED_BY = {"re2": ("protocol/group/topic_pattern.cpp", "services/sql/evaluator/patterns.cpp",
                       "services/registry/json_schema/value_rules.cpp"),
-              "sqlite": ("services/expressions/record_query.cpp",),
               "libpq": ("services/connect/connectors/postgres/pg_connection.cpp",),
               "curl": ("schema/http/http_transport_posix.cpp",),
               "pg_query": ("services/sql/parser/parser.cpp", "services/sql/parser/parse_tree.hpp"),

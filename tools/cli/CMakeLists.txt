@@ -75,6 +75,7 @@ pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
     records/conditional_write.cpp
     records/consume.cpp
     records/consume_command.cpp
+    records/consume_filter.cpp
     records/consume_group.cpp
     records/consume_plan.cpp
     records/consume_printer.cpp
@@ -127,7 +128,7 @@ pessoa_library(pessoa_cli_core PRECOMPILED pessoa_cli_headers
     status.cpp
     top.cpp
   LINK pessoa_cli_apply pessoa_backup pessoa_mirror pessoa_reports pessoa_load pessoa_schemas pessoa_dev pessoa_kubernetes
-    pessoa_types_envelope pessoa_jobs
+    pessoa_types_envelope pessoa_jobs pessoa_query
        pessoa_status pessoa_client_worker pessoa_connect_status pessoa_node)
 
 add_executable(pessoa main.cpp)
@@ -139,16 +140,12 @@ set_target_properties(pessoa PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_
 pessoa_library(pessoa_cli_streams PRECOMPILED pessoa_cli_headers
   SOURCES
     streams/administration.cpp
-    streams/event_time.cpp
-    streams/pipeline.cpp
+    streams/former_flags.cpp
     streams/preview.cpp
-    streams/run.cpp
-    streams/totals.cpp
     streams/worker_command.cpp
     streams/worker_setup.cpp
-    streams/pipeline_text.cpp
     streams/status_text.cpp
-  LINK pessoa_expressions pessoa_program_metrics pessoa_reports pessoa_reports_streams pessoa_query_streams pessoa_connect_status)
+  LINK pessoa_program_metrics pessoa_reports pessoa_reports_streams pessoa_query_streams pessoa_connect_status)
 # `pessoa sql`, in the same program.
 pessoa_library(pessoa_cli_sql PRECOMPILED pessoa_cli_headers
   SOURCES

@@ -3,7 +3,6 @@
 #include "services/connect/connectors/built_in.hpp"
 #include "services/connect/connectors/envelope_conversion.hpp"
 #include "services/connect/connectors/schema_conversion.hpp"
-#include "services/connect/select/select_setting.hpp"
 #include "services/lake/iceberg_sink.hpp"
 #include "services/lake/lake_command.hpp"
 #include "tools/run/command.hpp"
@@ -22,7 +21,8 @@ int main(int argc, char** argv) {
                                  {"s3", make_s3_sink}}};
   const extension_reader read_extensions = [](settings& given, definition& into) {
     into.make_conversion = read_conversion(given, into.is_source());
-    read_select(given, into);
+    if (into.type != "source schedule" && !into.make_selection && given.has("time_zone"))
+      given.refuse("time_zone", "needs select");
     into.uses_schemas = into.make_conversion != nullptr;
     add_envelopes(into);
   };

@@ -5,6 +5,7 @@
 #include "schema/seams/process_posix.hpp"
 #include "services/connect/command/sink_pages.hpp"
 #include "services/program/interrupt.hpp"
+#include "services/program/log_flag.hpp"
 #include "services/program/page_types.hpp"
 #include "services/program/values.hpp"
 #include "tools/run/supervisor.hpp"
@@ -74,20 +75,17 @@ private:
   std::atomic<std::shared_ptr<const served>> current_;
 };
 
-client::result<pipeline> read_file(const run_options& o, const connector_types& types,
-                                   program::console& term) {
+client::result<pipeline> read_file(const run_options& o, const connector_types& types) {
   PESSOA_TRY(auto file, read_pipeline(o.file, types));
   if (file.parts.empty() && !o.is_dry_run)
     return connect::blocked(o.file.path + " has nothing to run",
                             "add a [source.NAME], [query.NAME], [sink.NAME] or [worker.NAME]");
-  for (const auto& warning : file.around->config.warnings)
-    term.warn(warning);
   return file;
 }
 
 void reload(const run_options& o, const connector_types& types, supervisor& parts, sink_pages& pages,
             program::console& term) {
-  const auto file = read_file(o, types, term);
+  const auto file = read_file(o, types);
   if (const auto ready = file ? pages.follow(*file, o.listener, term) : file.error(); !ready) {
     term.report_error(joined(ready.error().message, "\n  try: ", ready.error().hint));
     return term.say("nothing was changed, and all parts run on");
@@ -171,7 +169,7 @@ int run_file(run_options o, const connector_types& types, program::console& term
   if (int{o.checks} + int{o.is_dry_run} + int{o.prints_rights} > 1)
     return term.usage("give only one of --check, --dry-run and --rights", "pessoa run");
   if (o.is_dry_run || o.prints_rights) o.file.client = connect::client_table::skip;
-  const auto file = read_file(o, types, term);
+  const auto file = read_file(o, types);
   if (!file) {
     term.report_error(joined(file.error().message, "\n  try: ", file.error().hint));
     return program::exit_usage;
@@ -179,12 +177,6 @@ int run_file(run_options o, const connector_types& types, program::console& term
   if (o.is_dry_run) return program::exit_ok;
   if (o.prints_rights) return print_rights(*file, term);
   return o.checks ? check_parts(*file, term) : run_parts(o, types, *file, hang_up, term);
-}
-
-result<program::log_format> parse_log_format(const std::string& text) {
-  if (text == "text" || text == "json")
-    return text == "text" ? program::log_format::text : program::log_format::json;
-  return error{ec::invalid_argument, pessoa::quoted(text) + " is neither text nor json"};
 }
 
 } // namespace
@@ -201,7 +193,7 @@ int run_command(int argc, const char* const* argv, const connector_types& types)
     root.add_flag("--rights", o.prints_rights, "Print the rights that the parts need on a secured cluster");
     root.add_text("--state-dir", o.file.state_dir,
                   "For the local copy of the queries' state (~/.local/state/pessoa/streams)");
-    root.add_parsed("--log-format", o.log_format, parse_log_format, "text or json (text)");
+    root.add_parsed("--log-format", o.log_format, program::parse_log_format, "text or json (text)");
     connect::add_http_listener(root, o.listener,
                                "HOST:PORT for Prometheus, probes and the catalogs of Iceberg sinks");
     program::add_connection(root, o.file.connection);

@@ -14,11 +14,13 @@ namespace {
 enum class form : uint8_t { text, number, path, flag, flag_or_text };
 
 constexpr auto query_settings = std::to_array<std::pair<const char*, form>>({
+    {"accept_changed_types", form::flag},
     {"close_when_idle", form::text},
     {"commit_interval", form::text},
     {"decode", form::flag_or_text},
     {"drop_unmatched", form::flag},
     {"earlier_results", form::text},
+    {"emit", form::text},
     {"encode", form::flag_or_text},
     {"encode_keys", form::flag_or_text},
     {"grace", form::text},

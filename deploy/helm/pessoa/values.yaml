@@ -102,11 +102,10 @@ registry:
   args: []
   resources: {}
 
-# NAME: {config: a connector file}, and NAME: {sql: INSERT INTO ...}. Both also take replicas, args, resources,
-# files (by name, beside its own in /etc/pessoa-worker), envSecret (its keys become variables) and loginSecret
-# (with the key "settings"; otherwise each gets a user with only its rights).
-connectors: {}
-queries: {}
+# NAME: {file: a file of `pessoa run`}. Each also takes replicas, args, resources, files (by name, beside its own in
+# /etc/pessoa-worker), envSecret (its keys become variables) and loginSecret (with the key "settings"; otherwise it gets
+# a user with only its rights).
+pipelines: {}
 
 podMonitor:
   enabled: false

@@ -150,10 +150,6 @@ private:
 
   void check_outputs(const definition& of, const source& instance, const stored_state& committed,
                      check_report& report) {
-    if (instance.takes_snapshots() && config_.keyed_by_value.contains(of.name))
-      report.notes.emplace_back(
-          "the key expression reads value, which a deletion lacks, so deletions are bad records or "
-          "get a wrong key; compute it from key, as in key->>'id'");
     expected_[of.name] = report.positions;
     if (report.problems.empty()) complete_sources_.insert(of.name);
     knows_all_topics_ = knows_all_topics_ && !report.topics.empty();

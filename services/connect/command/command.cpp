@@ -1,5 +1,6 @@
 // pessoa connect run|check|rights|list|status|snapshot|acknowledge|reset
 #include "services/connect/command/verbs.hpp"
+#include "services/program/log_flag.hpp"
 
 #include <csignal>
 #include <unistd.h>
@@ -52,8 +53,6 @@ void add_verbs(program::command root, program::invocation& inv, const registry& 
           inv.run = [&term = inv.term, &types, &read_extensions, o, path, action] {
             const auto config = load_config(*path, types, read_extensions);
             if (!config) return refuse_file(term, config.error());
-            for (const auto& warning : config->warnings)
-              term.warn(warning);
             return action(term, *o, *config);
           };
         });
@@ -64,6 +63,7 @@ void add_verbs(program::command root, program::invocation& inv, const registry& 
       "run", "Run connectors until Ctrl-C; processes with the same file share the work", run_all);
   run.add_flag("-e,--exit-at-end", o->ends,
                "End when the sources, and then the sinks, have caught up; fail when one is blocked");
+  program::add_log_format(run, inv.term);
   add_http_listener(run, *o, "HOST:PORT for Prometheus");
 
   add_with_file("check", "Test settings, connections and rights, and change nothing", check_all);

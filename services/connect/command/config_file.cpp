@@ -7,12 +7,11 @@
 #include "schema/topic_config.hpp"
 #include "services/connect/command/config_table.hpp"
 #include "services/connect/command/description.hpp"
-#include "services/connect/command/expressions.hpp"
 #include "services/connect/command/repeat_setting.hpp"
 #include "services/connect/runtime/describable_sink.hpp"
 #include "services/connect/runtime/staged_sink.hpp"
 #include "services/connect/runtime/stored_state.hpp"
-#include "services/expressions/expression_tokens.hpp"
+#include "services/connect/select/select_setting.hpp"
 #include "services/program/file_keys.hpp"
 #include "services/program/values.hpp"
 
@@ -123,30 +122,8 @@ find_maker(const std::map<std::string, std::function<std::unique_ptr<Connector>(
   }};
 }
 
-// Whether a key's later record may replace its earlier one.
-bool keeps_rows(const definition& of) {
-  return of.type.ends_with(" postgres") || of.type == "sink elasticsearch" || of.type == "sink iceberg";
-}
-
-bool only_appends(const definition& of) { return of.type.ends_with(" file") || of.type == "sink s3"; }
-
-void warn_of_stale_rows(const definition& of, settings& given, config_file& out) {
-  if (!given.has("where") || given.flag("delete_unmatched")
-      || !expressions::find_column_uses(given.text("where")).reads_value)
-    return;
-  const auto warning = joined(of.name,
-                              ": where reads value, so a row that changes and stops matching is not deleted, "
-                              "and keeps its last values; ",
-                              only_appends(of) || given.has("key") ? "" : "set delete_unmatched = true, or ",
-                              "filter only by members that never change");
-  if (keeps_rows(of))
-    out.warnings.push_back(warning);
-  else
-    out.table_warnings[of.name] = warning;
-}
-
 result<definition> define(settings given, const std::string& section, const registry& types,
-                          const extension_reader& read_extensions, std::vector<std::string>& warnings) {
+                          const extension_reader& read_extensions) {
   definition out{given.name(), section + ' ' + given.text("type", ""), routing_digest(given.entries())};
   if (section == "source") {
     std::unique_ptr<source> first;
@@ -173,10 +150,7 @@ result<definition> define(settings given, const std::string& section, const regi
   out.on_bad_record = policy == "stop"   ? bad_record_policy::stop
                       : policy == "skip" ? bad_record_policy::skip
                                          : bad_record_policy::dead_letter;
-  out.transform = read_expressions(given, warnings);
-  out.changes_keys = out.digest.contains("key");
-  if (given.flag("delete_unmatched") && only_appends(out))
-    given.refuse("delete_unmatched", "needs a connector that deletes by key, and this one only appends");
+  read_select(given, out);
   if (!out.is_source()) out.make_repeat_filter = read_repeat_setting(given);
   if (read_extensions) {
     read_extensions(given, out);
@@ -253,10 +227,7 @@ result<void> add_worker_setting(const std::string& path, const std::string& key,
 
 result<void> add_connector(settings given, const std::string& section, const registry& types,
                            const extension_reader& read_extensions, config_file& into) {
-  PESSOA_TRY(auto made, define(given, section, types, read_extensions, into.warnings));
-  if (given.has("key") && expressions::find_column_uses(given.text("key")).reads_value)
-    into.keyed_by_value.insert(given.name());
-  warn_of_stale_rows(made, given, into);
+  PESSOA_TRY(auto made, define(std::move(given), section, types, read_extensions));
   into.connectors.push_back(std::make_shared<definition>(std::move(made)));
   return {};
 }

@@ -12,12 +12,8 @@ struct config_file {
   std::optional<std::string> bootstrap;
   size_t memory_bytes = 64 << 20;
   std::map<std::string, std::string> client_settings;
-  std::set<std::string> keyed_by_value; // connectors whose `key` expression reads `value`
-  std::vector<std::string> warnings;
   std::string other_part; // the first that is no connector, such as "query.totals"
-  std::map<std::string, std::string>
-      table_warnings; // by sink; for one that turns out to read a compacted topic
-  std::string path;   // absolute; empty if it cannot be read again
+  std::string path;       // absolute; empty if it cannot be read again
   std::map<std::string, std::string>
       commands; // without a file: what to advise in place of a command that needs one
 
@@ -26,7 +22,7 @@ struct config_file {
   [[nodiscard]] error with_path(error why) const;
 };
 
-// Reads the settings for schemas and SQL. A program that has none leaves their names to its connectors.
+// Reads the settings for schemas. A program that has none leaves their names to its connectors.
 using extension_reader = std::function<void(settings& given, definition& into)>;
 
 // The table [client] may name secrets, which a command that does not connect need not have.

@@ -18,10 +18,11 @@ repeat_filter_maker read_repeat_setting(settings& given) {
     return [earlier = std::make_shared<reports::earlier_rows>(cluster)](
                const client::received& record, const record_predicate& is_appended) -> result<bool> {
       if (!is_appended) return true;
-      return earlier->passes(record, name, [&](const client::received& each) -> result<size_t> {
-        PESSOA_TRY(const bool is_used, is_appended(each));
-        return static_cast<size_t>(is_used);
-      });
+      return earlier->passes(record, name,
+                             [&](const client::received& each) -> result<reports::earlier_rows::use> {
+                               PESSOA_TRY(const bool is_used, is_appended(each));
+                               return reports::earlier_rows::use{is_used};
+                             });
     };
   };
 }

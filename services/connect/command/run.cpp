@@ -31,7 +31,6 @@ public:
     for (const auto& each : connectors)
       threads.emplace_back([this, each, &connectors, &config, share = config.memory_bytes / sharers] {
         if (connectors.front()->is_source()) await_topics(*each);
-        warn_of_tables(*each, config);
         work(std::make_shared<definition>(with_cluster(*each, cluster_)), share, config);
       });
   }
@@ -51,17 +50,6 @@ private:
     for (const auto& name : of.topics)
       while (!stopped() && !is_topic_pattern(name) && home_.core->now() < until && !cluster_.topic(name))
         std::this_thread::sleep_for(std::chrono::milliseconds{100});
-  }
-
-  void warn_of_tables(const definition& of, const config_file& config) {
-    const auto warning = config.table_warnings.find(of.name);
-    const auto is_table = [this](const std::string& name) {
-      const auto topic = cluster_.topic(name);
-      return topic && client::is_compacted(*topic);
-    };
-    if (warning == config.table_warnings.end() || std::ranges::none_of(of.topics, is_table)) return;
-    const std::lock_guard lock{mutex_};
-    term_.warn(warning->second);
   }
 
   void work(const std::shared_ptr<const definition>& of, size_t memory_bytes, const config_file& config) {

@@ -21,7 +21,7 @@ struct command_options {
   std::function<void(const client::cluster&, const std::string& http_url)> introduce;
 };
 
-// run_command() for a program that knows schemas and SQL.
+// run_command() for a program that knows schemas.
 int run_command(int argc, const char* const* argv, const registry& types,
                 const extension_reader& read_extensions);
 

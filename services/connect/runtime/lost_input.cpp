@@ -20,12 +20,10 @@ error lacks_deletions(const std::string& connector, const client::missed_deletio
   if (!emptying.empty())
     remedies.push_back(
         joined("for an exact copy, stop the sink, ", emptying, ", and run: ", reset_command(connector)));
-  if (missed.is_certain)
-    remedies.push_back(
-        joined(emptying.empty() ? "to go on without them, stop the sink and run: "
-                                : "to go on with those keys instead: ",
-               command_for("group seek", state_topic_of(connector), "--accept-missed-deletions"),
-               "; a topic without a delete.retention.ms of its own waits for the sink"));
+  remedies.push_back(joined(emptying.empty() ? "to go on without them, stop the sink and run: "
+                                             : "to go on with those keys instead: ",
+                            command_for("group seek", state_topic_of(connector), "--accept-missed-deletions"),
+                            "; a topic without a delete.retention.ms of its own waits for the sink"));
   return blocked(joined(to_string(missed), emptying.empty() ? ", so the destination lacks those deletions"
                                                             : ", so the destination may keep deleted keys"),
                  remedies | std::views::join_with(std::string_view{"; "}) | std::ranges::to<std::string>());
@@ -52,18 +50,14 @@ std::string describe_truncation(const client::topic_partition& at, const client:
                 reason);
 }
 
-routine<void> judge_missed_deletions(context& shared, std::shared_ptr<sink> destination,
-                                     std::shared_ptr<const sink_partition> partition,
-                                     client::missed_deletions missed) {
+routine<void> block_at_missed_deletions(context& shared, std::shared_ptr<sink> destination,
+                                        std::shared_ptr<const sink_partition> partition,
+                                        client::missed_deletions missed) {
   const std::function<result<std::string>()> ask = [destination, partition] {
     return destination->how_to_empty(*partition);
   };
   PESSOA_AWAIT_TRY(const auto emptying, shared.call<std::string>(ask));
-  const auto why = lacks_deletions(shared.of().name, missed, emptying);
-  if (missed.is_certain) co_return why;
-  // The offset has no mark, as after --accept-missed-deletions.
-  shared.report({.warnings = {why.hint.empty() ? why.message : why.message + "; " + why.hint}});
-  co_return result<void>{};
+  co_return lacks_deletions(shared.of().name, missed, emptying);
 }
 
 result<void> check_lost_input(const std::string& connector, const client::position_verdict& verdict,

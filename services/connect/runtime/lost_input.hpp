@@ -14,10 +14,10 @@ error expired_input(const std::string& connector, const client::topic_partition&
 std::string describe_truncation(const client::topic_partition& at, const client::position_verdict& verdict,
                                 bool has_epoch);
 
-// The error is `blocked` if the sink applies deletions and has certainly missed some; otherwise it warns.
-routine<void> judge_missed_deletions(context& shared, std::shared_ptr<sink> destination,
-                                     std::shared_ptr<const sink_partition> partition,
-                                     client::missed_deletions missed);
+// Always fails. The remedy depends on the destination.
+routine<void> block_at_missed_deletions(context& shared, std::shared_ptr<sink> destination,
+                                        std::shared_ptr<const sink_partition> partition,
+                                        client::missed_deletions missed);
 
 // The error by which this verdict on the group's position would block the sink. Changes nothing. `destination`: null unless
 // it was checked without a problem.

@@ -104,13 +104,13 @@ struct key_change {
 
 // A snapshot sends each row under its new key, and then deletes the former key. A sink may take both for the same row.
 std::optional<key_change> find_key_change(const stored_state& stored, const definition& of) {
-  const auto former_setting = checksum_in(stored.digest, "key"), setting = checksum_in(of.digest, "key");
+  const auto former_setting = checksum_in(stored.digest, "key");
   for (const auto& [topic, id] : stored.written_ids) {
     const auto former = selected_key(stored.digest, topic), present = selected_key(of.digest, topic);
-    if (!former || !present || (former == present && former_setting == setting)) continue;
+    if (!former || !present || (former == present && former_setting == 0)) continue;
     if (!of.is_source() || !of.make_source()->takes_snapshots()) break;
-    // The setting `key` and its translation to `select` may well give the same keys, so their form decides.
-    const bool blocks = setting == 0 && (former_setting == 0 || (*present == 0 && of.make_selection));
+    // Release 0.6's setting `key` and its translation to `select` may well give the same keys, so their form decides.
+    const bool blocks = former_setting == 0 || (*present == 0 && of.make_selection);
     return key_change{
         blocked(
             joined("connector ", of.name, " has written topic ", topic,

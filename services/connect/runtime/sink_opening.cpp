@@ -249,7 +249,8 @@ routine<int64_t> sink_runner::find_group_offset(session& at) {
     const auto batch_end = client::find_offset_note(offsets.front().metadata, batch_end_label);
     std::from_chars(batch_end.begin(), batch_end.end(), at.batch_end);
     at.deletions = client::deletion_watch::from_metadata(offsets.front().metadata);
-    if (!at.deletions.began_at() && !offsets.front().metadata.starts_with(client::deletions_accepted))
+    at.accepts_deletions = offsets.front().metadata.starts_with(client::deletions_accepted);
+    if (!at.deletions.began_at() && !at.accepts_deletions)
       recover_mark(at, offsets.front().offset, offsets.front().offset == 0);
     co_return offsets.front().offset;
   }

@@ -262,8 +262,9 @@ void sink_runner::take_fetched(session& at, int64_t end) {
 
 // The mark is committed before the first write that depends on it.
 routine<void> sink_runner::check_deletions(session& at) {
-  if (const auto missed = std::exchange(at.missed, std::nullopt))
-    PESSOA_AWAIT_CHECK(judge_missed_deletions(context_, share_->destination, at.partition, *missed));
+  if (const auto missed = std::exchange(at.missed, std::nullopt);
+      missed && (missed->is_certain || !at.accepts_deletions))
+    PESSOA_AWAIT_CHECK(block_at_missed_deletions(context_, share_->destination, at.partition, *missed));
   if (const auto now = at.reader->deletions(); now.to_metadata() != at.deletions.to_metadata()) {
     at.deletions = now;
     PESSOA_AWAIT_CHECK(commit(at, at.from));

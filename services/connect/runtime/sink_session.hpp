@@ -118,7 +118,8 @@ struct sink_runner::session {
   int64_t mirrored_end = 0; // the records below it came before any promotion
   client::deletion_watch deletions = client::deletion_watch::resume(std::nullopt); // as it is committed
   std::optional<client::missed_deletions> missed;
-  std::string mark_key; // in the state topic
+  bool accepts_deletions = false; // those that it has missed before it was opened
+  std::string mark_key;           // in the state topic
   bool has_foreign_offset =
       false; // the group's offset lacks the mark, so it does not tell what the sink has read
   bool at_end = false;

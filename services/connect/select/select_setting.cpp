@@ -1,6 +1,7 @@
 #include "services/connect/select/select_setting.hpp"
 
 #include "schema/base/crc32c.hpp"
+#include "schema/base/joined.hpp"
 #include "services/connect/runtime/key_digest.hpp"
 #include "services/connect/select/connector_selection.hpp"
 #include "services/connect/select/select_statement.hpp"
@@ -56,6 +57,17 @@ void refuse_misfits(settings& given, const definition& of, const std::vector<sel
       given.refuse(select_key, "has no statement for topic " + topic + "; " + remedy_for_unselected(topic));
 }
 
+void refuse_former_settings(settings& given) {
+  constexpr std::pair<const char*, const char*> examples[] = {{"where", "* WHERE state = 'open'"},
+                                                              {"key", "*, _key.id AS _key"},
+                                                              {"value", "id, lower(name) AS name"},
+                                                              {"delete_unmatched", "* WHERE state = 'open'"}};
+  for (const auto& [name, sql] : examples)
+    if (given.has(name))
+      given.refuse(name, joined("is replaced by SQL, as in select = \"", sql,
+                                "\"; value->>'a' is a there, and key and value are _key and _value"));
+}
+
 void add_key_entry(const select_statement& of, std::map<std::string, uint32_t>& digest) {
   const uint32_t checksum = of.key ? crc32c(as_bytes(of.key_text)) : 0;
   if (!of.topic.empty())
@@ -98,15 +110,8 @@ selection_describer read_selection_describer(settings& given) {
 }
 
 void read_select(settings& given, definition& into) {
-  if (!given.has(select_key)) {
-    if (into.type != "source schedule" && given.has("time_zone")) given.refuse("time_zone", "needs select");
-    return;
-  }
-  for (const auto* earlier : {"where", "key", "value", "delete_unmatched"})
-    if (given.has(earlier))
-      given.refuse(earlier,
-                   R"(cannot be combined with select, which does its work, as in select = "id, name, )"
-                   R"(_key.id AS _key WHERE land = 'PT'")");
+  refuse_former_settings(given);
+  if (!given.has(select_key)) return;
   selection_rules rules{.connector = into.name,
                         .zone = read_time_zone(given),
                         .identifies_by_key = into.type == "sink elasticsearch",

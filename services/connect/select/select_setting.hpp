@@ -1,4 +1,4 @@
-// The settings `select` and `time_zone`. They need Pessoa's SQL, so only the program has them. docs/reference/connectors.md
+// The settings `select` and `time_zone`. docs/reference/connectors.md
 #pragma once
 
 #include "pessoa/connect/settings.hpp"

@@ -41,4 +41,10 @@ std::string to_json_object(const plan& of, values result) {
   return object_of(name_columns(of, std::move(result)));
 }
 
+std::string to_record_value(const plan& of, values result) {
+  if (!of.sets_value) return to_json_object(of, std::move(result));
+  if (is_null(result.front())) throw data_error{"its new _value is NULL; WHERE can leave such records out"};
+  return to_text(as_spelt(std::move(result.front())));
+}
+
 } // namespace pessoa::sql

@@ -13,6 +13,8 @@ values make_result(const plan& of, const row& in);
 named_values name_columns(const plan& of, values result);
 // The same as a JSON object on one line.
 std::string to_json_object(const plan& of, values result);
+// That object, or the text of the result AS _value. Throws data_error.
+std::string to_record_value(const plan& of, values result);
 
 // Throws data_error if the value has text that JSON cannot carry.
 void check_utf8(const value& of, const std::string& name);

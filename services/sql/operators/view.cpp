@@ -112,8 +112,9 @@ void view::take(values result, int64_t weight) {
   if (is_null(usual)) return count_failure({"a result", "its _key is NULL", false}, weight);
   const auto key_text = to_text(result.back());
   auto usual_key = to_text(usual), full_key = key_text;
-  auto value = to_json_object(plan_, std::move(result));
+  std::string value;
   try {
+    value = to_record_value(plan_, std::move(result));
     encode(usual_key, full_key, value);
   } catch (const data_error& why) {
     return count_failure({"the result with the key " + describe(key_text), why.what(), false}, weight);

@@ -171,6 +171,9 @@ struct plan {
   std::vector<output_column> columns = {}; // with a tree, they have only their names
   std::string statement = {};
   bool ends = false;
+  // Results that are written with AS _key, AS _time and AS _value. The last is the only column. Unless the query is a view, the
+  // others follow the columns in each result, in this order.
+  bool sets_key = false, sets_time = false, sets_value = false;
   bool only_lists = false; // it ends, and neither groups nor joins
   std::vector<std::string> warnings = {};
   std::vector<linked_members> links = {}; // each matched member is in one

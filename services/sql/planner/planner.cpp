@@ -151,7 +151,7 @@ std::optional<tree_construct> find_tree_construct(const statement& of) {
 }
 
 bool has_nested_form(const statement& of) {
-  return find_tree_construct(of) || has_key_alias(of)
+  return find_tree_construct(of) || find_record_alias(of) != nullptr
          || std::ranges::any_of(clauses_of(of),
                                 [](const syntax* each) { return contains(*each, reads_clock); });
 }

@@ -73,6 +73,24 @@ bool trace_time(const logical_plan& node, syntax time, stream_shape& out) {
   return trace_time(node.inputs.front(), std::move(time), out);
 }
 
+// A result replaces the earlier one with its key, so no two groups may share that, and a tombstone needs it too.
+bool names_group(const logical_plan& tree, syntax key) {
+  const auto* node = &tree;
+  bool is_filtered = false;
+  for (; node->of != node_kind::aggregate; node = &node->inputs.front()) {
+    is_filtered = is_filtered || node->of == node_kind::filter;
+    for (const auto& each : node->columns | std::views::reverse)
+      replace_column(key, each.id(), each.value);
+  }
+  while (key.is_operation(planned_operation::result))
+    key = syntax{key.arguments.front()};
+  if (node->columns.empty())
+    return !is_filtered
+           && !contains(key, [](const syntax& each) { return each.of == syntax::kind::computed; });
+  return node->columns.size() == 1 && key.of == syntax::kind::computed
+         && key.column_id == node->columns.front().id();
+}
+
 // As without a tree, the conditions may change.
 std::string define_groups(const logical_plan& aggregate, const plan& of) {
   std::string columns;
@@ -92,7 +110,8 @@ std::string define_groups(const logical_plan& aggregate, const plan& of) {
 
 } // namespace
 
-std::optional<stream_shape> find_stream_shape(const logical_plan& tree, const plan& of) {
+std::optional<stream_shape> find_stream_shape(const logical_plan& tree, const plan& of,
+                                              const std::optional<syntax>& key) {
   const auto* aggregate = find_aggregate(tree);
   if (of.sources.front().is_table
       || !gives_rows_at_once(aggregate != nullptr ? aggregate->inputs.front() : tree, of))
@@ -103,6 +122,7 @@ std::optional<stream_shape> find_stream_shape(const logical_plan& tree, const pl
   if (aggregate->is_distinct || std::ranges::any_of(aggregate->results, keeps_values)
       || std::ranges::any_of(aggregate->columns, &column_definition::is_dependent))
     return std::nullopt;
+  if (key && aggregate->window.empty() && !names_group(tree, *key)) return std::nullopt;
   if (const auto& window = aggregate->window;
       !window.empty()
       && (window.front().value.arguments.empty()

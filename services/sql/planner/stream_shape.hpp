@@ -16,8 +16,9 @@ struct stream_shape {
   std::string definition = {};                // of the groups' state
 };
 
-// Requires: the conditions are pushed down.
-std::optional<stream_shape> find_stream_shape(const logical_plan& tree, const plan& of);
+// Requires: the conditions are pushed down. `key` is the result AS _key.
+std::optional<stream_shape> find_stream_shape(const logical_plan& tree, const plan& of,
+                                              const std::optional<syntax>& key);
 
 // Moves the aggregate of such a tree, once it is compiled, to plan::grouping.
 void split_at_groups(const logical_plan& tree, const stream_shape& shape, tree_plan& compiled, plan& out);

@@ -5,8 +5,8 @@
 
 namespace pessoa::sql {
 
-// Whether a result is written with AS _key. A plain _key stays a member of the value.
-bool has_key_alias(const query_syntax& query);
+// The first of _key, _value and _time that is the alias of a result; else null. A plain _key stays a member of the value.
+const char* find_record_alias(const query_syntax& query);
 
 // Requires: `out` has only its zone, its wording, its warnings and whether it ends. Throws refusal.
 void plan_tree(const statement& of, const plan_options& options, plan& out);

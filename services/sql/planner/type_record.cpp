@@ -186,13 +186,15 @@ client::result<std::shared_ptr<const plan>> check_changes(const earlier_run& ear
                                                           std::shared_ptr<const plan> next) {
   const type_changes changes{*earlier.types, *next};
   if (!changes.stored.empty()) return refuse_change(earlier, *next, changes.stored);
-  if (changes.column.empty() || earlier.had_other_statement) return next;
-  auto warned = std::make_shared<plan>(*next);
-  warned->warnings.push_back(
-      joined("the type or the default of ", changes.column,
-             " has changed, which applies only to later records; to apply it to all, start over with: ",
-             earlier.reset_commands));
-  return std::shared_ptr<const plan>{std::move(warned)};
+  if (changes.column.empty() || earlier.had_other_statement || earlier.accepts_changed_types) return next;
+  return query_failure{ec::invalid_config,
+                       joined("the type or the default of ", changes.column,
+                              " has changed, so the results would mix two meanings"),
+                       joined("restore the former description; or give --accept-changed-types once, to apply "
+                              "it only to later records; "
+                              "or, to apply it to all, start over with: ",
+                              earlier.reset_commands)}
+      .why;
 }
 
 // The casts of find_changed_results() change no value, so the state keeps its definition.

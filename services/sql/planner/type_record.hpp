@@ -34,6 +34,7 @@ struct earlier_run {
   std::function<bool()> has_committed; // asked only if the types have changed
   std::string reset_commands;
   std::vector<std::string> definitions = {}; // of its state; each has that of a plan in it
+  bool accepts_changed_types = false;        // of columns that the state does not store
 };
 
 // A description that has appeared since is left out, with a warning, if the query cannot go on with it.

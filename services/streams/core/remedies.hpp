@@ -1,5 +1,5 @@
 // The errors of an application whose remedies name its settings. The reason decides the remedy, so a program whose users have flags
-// instead, such as `pessoa streams run`, can word it again.
+// instead, such as `pessoa sql`, can word it again.
 #pragma once
 
 #include "pessoa/error.hpp"

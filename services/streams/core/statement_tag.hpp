@@ -1,5 +1,4 @@
-// The one tag that names no operator. It tells SQL statements apart, and the flags of `pessoa streams run`, which can have
-// the same topology.
+// The one tag that names no operator. It tells SQL statements apart, which can have the same topology.
 #pragma once
 
 namespace pessoa::streams {

@@ -12,7 +12,7 @@ result<void> task_runner::on_missed_deletions(const session& at, size_t input,
   const auto& spec = stage_.inputs[input];
   const auto& source = std::get<detail::source_node>(worker_.of->graph.nodes[spec.node].kind);
   const auto subject = "missed deletions of " + to_string(missed.at);
-  if (!source.sees_tombstones) return {};
+  if (!source.sees_tombstones || (!missed.is_certain && at.accepting.contains(input))) return {};
   if (!source.is_table && !spec.feeds_table) {
     worker_.log_sparingly(subject, to_string(missed) + ", so the application has not seen them");
     return {};
@@ -22,10 +22,6 @@ result<void> task_runner::on_missed_deletions(const session& at, size_t input,
   const auto remedy = joined("for exact results, stop all workers, run ",
                              cited(command_for("streams reset", application, "--yes")),
                              ", and delete the output topics or write to new ones");
-  if (!missed.is_certain) {
-    worker_.log_sparingly(subject, message + "; " + remedy);
-    return {};
-  }
   // A successor may have read the tombstones, and a task that has committed nothing begins again without any key.
   const std::pair place{input, at.committed[input]};
   if (place.second < 0 || std::exchange(missed_deletions_at_, place) != place)

@@ -212,6 +212,9 @@ result<void> task_runner::start(session& at, const std::vector<client::group_pos
       // With the epoch, the reader notices if the log has lost changes. A restored log has other epochs.
       if (topic.info.restore_source == 0) position.epoch = groups->epoch();
     }
+    if (const auto stored = std::ranges::find(offsets, from, &client::group_position::at);
+        stored != offsets.end() && stored->metadata.starts_with(client::deletions_accepted))
+      at.accepting.insert(at.committed.size());
     at.committed.push_back(position.offset);
     at.readers.emplace_back(worker_.cluster, from, topic.id, position);
   }

@@ -61,6 +61,7 @@ private:
     std::deque<partition_reader> readers;
     std::map<size_t, end_probe> probes; // by input; for those that can become idle
     std::vector<int64_t> committed;     // offsets of the inputs; -1: none
+    std::set<size_t> accepting;         // the inputs whose missed deletions the user has accepted
   };
 
   routine<void> live();

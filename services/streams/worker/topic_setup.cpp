@@ -18,19 +18,6 @@ namespace pessoa::streams {
 namespace {
 
 using client::engine;
-using topic_settings = std::map<std::string, std::string>;
-
-topic_settings internal_settings(bool compacted) {
-  const auto unlimited = std::to_string(INT64_MAX);
-  return {{"cleanup.policy", compacted ? "compact" : "delete"},
-          {"retention.ms", "-1"},
-          {"retention.bytes", "-1"},
-          {"segment.bytes", std::to_string(64 << 20)},
-          {"max.message.bytes", std::to_string(16 << 20)},
-          {"message.timestamp.type", "CreateTime"},
-          {"message.timestamp.before.max.ms", unlimited},
-          {"message.timestamp.after.max.ms", unlimited}};
-}
 
 // Whether the last so many restores of both topics were from the same cuts.
 bool were_restored_together(const client::topic_info& a, const client::topic_info& b, size_t restores) {
@@ -430,6 +417,18 @@ private:
 };
 
 } // namespace
+
+std::map<std::string, std::string> internal_settings(bool compacted) {
+  const auto unlimited = std::to_string(INT64_MAX);
+  return {{"cleanup.policy", compacted ? "compact" : "delete"},
+          {"retention.ms", "-1"},
+          {"retention.bytes", "-1"},
+          {"segment.bytes", std::to_string(64 << 20)},
+          {"max.message.bytes", std::to_string(16 << 20)},
+          {"message.timestamp.type", "CreateTime"},
+          {"message.timestamp.before.max.ms", unlimited},
+          {"message.timestamp.after.max.ms", unlimited}};
+}
 
 routine<client::known_topic> open_topology(cluster_access& cluster, std::string application,
                                            std::optional<int32_t> replicas, topology_record& recorded) {

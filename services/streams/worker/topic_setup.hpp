@@ -29,6 +29,9 @@ routine<void> check_recorded_statement(cluster_access& cluster, const plan& of, 
 // a new output of a stream, which needs none of the earlier results.
 routine<bool> was_deleted(cluster_access& cluster, const topic_layout& layout, std::string topic);
 
+// Of a changelog, or else of a repartition.
+std::map<std::string, std::string> internal_settings(bool compacted);
+
 // Creates the topic APP.topology if it is missing, and reads it.
 routine<client::known_topic> open_topology(cluster_access& cluster, std::string application,
                                            std::optional<int32_t> replicas, topology_record& recorded);

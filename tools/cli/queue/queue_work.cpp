@@ -3,6 +3,7 @@
 #include "schema/seams/process_posix.hpp"
 #include "schema/topic_config.hpp"
 #include "services/jobs/url_runner.hpp"
+#include "services/program/log_flag.hpp"
 #include "services/program/values.hpp"
 #include "services/schemas/record_schemas.hpp"
 #include "tools/cli/queue/empty_watch.hpp"
@@ -198,6 +199,7 @@ void add_queue_work(program::command queue, program::invocation& inv) {
                  "For rows that a snapshot sends again: stop (default), skip or keep");
   schemas::add_decode_option(app, o->schemas.decode);
   schemas::add_registry_options(app, o->schemas.registry);
+  program::add_log_format(app, inv.term);
   program::add_connection(app, o->connection);
   app.callback([&inv, o, app] {
     if (o->url && !app.given("--jobs")) o->limits.parallel = jobs::usual_concurrency;

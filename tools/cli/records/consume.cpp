@@ -2,8 +2,11 @@
 #include "tools/cli/records/consume.hpp"
 #include "schema/table_growth.hpp"
 #include "schema/topic_config.hpp"
+#include "services/connect/runtime/topic_patterns.hpp"
 #include "services/program/interrupt.hpp"
+#include "services/program/state_topics.hpp"
 #include "services/program/values.hpp"
+#include "tools/cli/records/consume_filter.hpp"
 #include "tools/cli/records/consume_plan.hpp"
 #include "tools/cli/records/early_end.hpp"
 #include "tools/cli/records/growth_watch.hpp"
@@ -14,15 +17,47 @@
 
 #include <algorithm>
 #include <map>
+#include <ranges>
 #include <set>
 
 namespace pessoa::cli {
+
+namespace {
+
+// Without those in which workers keep their state.
+client::result<std::vector<client::topic_info>> find_matches(const client::cluster& cluster,
+                                                             const std::vector<std::string>& names) {
+  PESSOA_TRY(const auto all, cluster.topics());
+  const program::state_topics states{all};
+  std::vector<client::topic_info> out;
+  for (const auto& topic : all)
+    if (std::ranges::any_of(names, [&](const std::string& name) {
+          return name == topic.name
+                 || (connect::matches_topic(name, topic.name) && !states.owner_of(topic.name));
+        }))
+      out.push_back(topic);
+  return out;
+}
+
+bool has_pattern(const std::vector<std::string>& names) {
+  return std::ranges::any_of(names, connect::is_topic_pattern);
+}
+
+} // namespace
 
 client::result<opened_topics> open_topics(const client::settings& settings,
                                           const std::vector<std::string>& names) {
   PESSOA_TRY(auto cluster, client::cluster::connect(settings));
   std::vector<client::topic_info> topics;
+  if (has_pattern(names)) {
+    PESSOA_TRY(topics, find_matches(cluster, names));
+  }
   for (auto& name : names) {
+    if (std::ranges::any_of(topics,
+                            [&name](const auto& each) { return connect::matches_topic(name, each.name); }))
+      continue;
+    if (connect::is_topic_pattern(name))
+      return {ec::unknown_topic, "no topic matches " + pessoa::quoted(name)};
     PESSOA_TRY(auto topic, cluster.topic(name));
     topics.push_back(std::move(topic));
   }
@@ -56,16 +91,20 @@ constexpr std::chrono::milliseconds trouble_interval{1000};
 
 class consume_run {
 public:
-  consume_run(program::console& term, const consume_options& o, client::scan reader,
+  consume_run(program::console& term, const consume_options& o, client::cluster cluster, client::scan reader,
               const schemas::decoding_setup& decoding)
-      : term_(term), o_(o), reader_(std::move(reader)), printer_(term, o.output, decoding) {}
+      : term_(term), o_(o), cluster_(std::move(cluster)), reader_(std::move(reader)),
+        printer_(term, o.output, decoding) {
+    if (o.where) filter_.emplace(term, cluster_, *o.where, decoding);
+  }
 
   // Decides where each partition begins and ends.
   client::result<void> prepare(const opened_topics& opened, const program::interrupts& signals) {
     printer_.note_topics(opened.topics);
     const auto exists = [&opened](const std::string& name) { return opened.cluster.topic(name).ok(); };
     for (auto& topic : opened.topics) {
-      sizes_.push_back(topic.partitions.size());
+      sizes_[topic.name] = topic.partitions.size();
+      if (filter_) PESSOA_CHECK(filter_->add_topic(topic.name));
       if (o_.latest && is_workers_changelog(topic.name, exists)) latest_.keep_partitions_apart(topic.name);
     }
     const auto wait = announced_wait(term_, opened.cluster, signals);
@@ -87,14 +126,16 @@ public:
     if (follows_ && term_.error_is_terminal() && !o_.count)
       term_.say("following " + program::join(o_.topics, ", ") + "; Ctrl-C stops, -e would stop at the end");
     while (!reader_.is_done() && !stopped_ && !enough()) {
-      for (size_t topic = 0; growth != nullptr && topic < sizes_.size(); ++topic)
-        if (auto size = growth->partitions(topic); size > sizes_[topic]) PESSOA_CHECK(take_in(topic, size));
+      for (size_t topic = 0; growth != nullptr && topic < o_.topics.size(); ++topic)
+        PESSOA_CHECK(take_in(o_.topics[topic], growth->partitions(topic)));
+      if (follows_ && has_pattern(o_.topics)) PESSOA_CHECK(take_in_matches());
       // Takes available records without waiting; before a wait everything is written out.
       auto batch = reader_.poll({});
       if (batch && batch->empty()) {
         if (!term_.flush()) return {};
         batch = reader_.poll(trouble_interval);
         if (batch && batch->empty() && !reader_.is_done() && !stopped_) report_troubles();
+        if (batch && batch->empty() && follows_ && filter_) filter_->warn_of_names();
       }
       if (!batch) return batch.error();
       if (!follows_ && !o_.latest) announce_later_records(*batch);
@@ -108,7 +149,7 @@ public:
           return outcome_;
       }
     }
-    return {};
+    return o_.latest ? client::result<void>{} : check_names();
   }
 
   client::result<void> print_latest() {
@@ -124,7 +165,7 @@ public:
     latest_.for_each([this](const client::received& r) { return print(r) && !enough() && !stopped_; });
     if (auto count = latest_.without_key(); count > 0)
       term_.warn("--latest leaves out records without a key: " + program::format_count(count));
-    return outcome_;
+    return outcome_ ? check_names() : outcome_;
   }
 
   // Ends the output, and reports the records that it lacks.
@@ -140,7 +181,7 @@ public:
     reader_.stop();
   }
   // Of all partitions, without an end: those that come later belong to it.
-  [[nodiscard]] bool grows() const { return follows_ && o_.partitions.empty(); }
+  [[nodiscard]] bool grows() const { return follows_ && o_.partitions.empty() && !has_pattern(o_.topics); }
   [[nodiscard]] bool waits() const { return plan_.waits; }
 
 private:
@@ -154,15 +195,16 @@ private:
     return reader.visit([&](const auto& at, const auto& record) {
       if (!printer_.await(record, std::not_fn(is_cancelled))) return false;
       printer_.add_sample(record);
-      return !o_.count || !record.value || ++sampled[at] < *o_.count;
+      return !o_.count || filter_ || !record.value || ++sampled[at] < *o_.count;
     });
   }
 
   // Partitions that were added since: all that is in them is new.
-  client::result<void> take_in(size_t topic, size_t partitions) {
-    auto& name = o_.topics[topic];
-    auto first = static_cast<int32_t>(std::exchange(sizes_[topic], partitions)),
+  client::result<void> take_in(const std::string& name, size_t partitions) {
+    if (partitions <= sizes_[name]) return {};
+    auto first = static_cast<int32_t>(std::exchange(sizes_[name], partitions)),
          end = static_cast<int32_t>(partitions);
+    if (first == 0 && filter_) PESSOA_CHECK(filter_->add_topic(name));
     client::partition_ranges added;
     for (auto index = first; index < end; ++index)
       added[{name, index}] = {client::scan::log_start, client::scan::no_end};
@@ -171,6 +213,22 @@ private:
         fmt::format("{} has {} partitions now: {} is followed too", name, end,
                     first + 1 == end ? std::to_string(first) : fmt::format("{} to {}", first, end - 1)));
     return {};
+  }
+
+  // After an outage, the next look finds them.
+  client::result<void> take_in_matches() {
+    if (std::chrono::steady_clock::now() < next_look_at_) return {};
+    if (const auto topics = find_matches(cluster_, o_.topics)) {
+      printer_.note_topics(*topics);
+      for (const auto& each : *topics)
+        PESSOA_CHECK(take_in(each.name, each.partitions.size()));
+    }
+    next_look_at_ = std::chrono::steady_clock::now() + 2 * trouble_interval;
+    return {};
+  }
+
+  [[nodiscard]] client::result<void> check_names() const {
+    return filter_ && !stopped_ && !enough() ? filter_->check_names() : client::result<void>{};
   }
 
   void announce_later_records(const client::records& batch) {
@@ -196,6 +254,10 @@ private:
   // Returns false if stdout is closed, or if the record cannot be shown.
   bool print(const client::received& r) {
     if (!await_schemas(r)) return false;
+    if (const auto passes = filter_ ? filter_->passes(r) : client::result<bool>{true}; !passes || !*passes) {
+      if (!passes) outcome_ = passes.error();
+      return passes.ok();
+    }
     term_.buffer() += printer_.take_header();
     const auto appended = printer_.append(term_.buffer(), r);
     if (!appended) outcome_ = appended.error();
@@ -213,12 +275,15 @@ private:
 
   program::console& term_;
   const consume_options& o_;
+  client::cluster cluster_;
   client::scan reader_;
+  std::optional<consume_filter> filter_;
+  std::chrono::steady_clock::time_point next_look_at_;
   consume_printer printer_;
   consume_plan plan_;
   latest_records latest_;
   std::set<client::topic_partition> overtaken_; // read beyond the plan's ends
-  std::vector<size_t> sizes_;                   // the number of partitions of each topic
+  std::map<std::string, size_t> sizes_;         // the number of partitions of each topic
   client::result<void> outcome_;                // an error after a record that the format cannot show
   int64_t printed_ = 0;
   bool follows_ = false;
@@ -246,7 +311,7 @@ int consume_alone(program::console& term, const consume_options& o) {
   if (!reader) return program::fail(term, reader.error());
 
   program::interrupts signals;
-  consume_run run{term, o, *reader, schemas->decoding};
+  consume_run run{term, o, opened->cluster, *reader, schemas->decoding};
   const auto status = [&]() -> int {
     if (!signals.raised() || (!o.stop_at_end && !o.range.to)) return program::exit_ok;
     return program::fail(term, interrupted_before_end());
@@ -260,8 +325,10 @@ int consume_alone(program::console& term, const consume_options& o) {
   auto ended = [&] {
     std::optional<growth_watch> growth;
     if (run.grows()) growth.emplace(opened->cluster, o.topics);
+    const auto names =
+        opened->topics | std::views::transform(&client::topic_info::name) | std::ranges::to<std::vector>();
     std::optional<transaction_watch> transactions;
-    if (run.waits() && !o.uncommitted) transactions.emplace(term, opened->cluster, o.topics, o.partitions);
+    if (run.waits() && !o.uncommitted) transactions.emplace(term, opened->cluster, names, o.partitions);
     program::end_watch watch{signals, term.output(), [&run] { run.stop(); }};
     if (o.latest) return run.print_latest();
     return run.print_all(growth ? &*growth : nullptr);

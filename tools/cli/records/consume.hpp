@@ -16,7 +16,8 @@ namespace pessoa::cli {
 
 struct consume_options {
   program::connection_options connection;
-  std::vector<std::string> topics; // no name twice
+  std::vector<std::string> topics; // no name twice; some may be patterns
+  std::optional<std::string> where;
   formats::reading_range range;
   std::vector<int64_t> partitions;
   std::optional<int64_t> count;

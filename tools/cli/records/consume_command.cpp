@@ -46,12 +46,18 @@ int run_consume(program::console& term, const consume_arguments& typed) {
   auto refuse = [&](std::string_view why) { return term.usage(why, "pessoa consume"); };
   auto o = typed.options;
   for (auto& name : std::exchange(o.topics, {})) {
-    if (auto valid = check_topic_name(name); !valid) return refuse(valid.error().message);
+    auto plain = name;
+    std::ranges::replace(plain, '*', '_');
+    if (plain != name && (o.group || !o.partitions.empty()))
+      return refuse("a pattern cannot be used with -g or -p: name the topics");
+    if (auto valid = check_topic_name(plain); !valid) return refuse(valid.error().message);
     if (std::find(o.topics.begin(), o.topics.end(), name) == o.topics.end()) o.topics.push_back(name);
   }
   if (typed.from_beginning && typed.has_offset)
     return refuse("--from-beginning is -o start: give one of them");
   if (o.rack && o.rack->empty()) return refuse("--rack names no rack");
+  if (o.where && o.group)
+    return refuse("--where cannot be used with -g: the group would pass the other records");
   if (o.latest && o.group) return refuse("--latest cannot be used with -g: it has to read all partitions");
   if (auto chosen = choose_format(typed, o.output); !chosen) return refuse(chosen.error().message);
   if (const auto why = o.schemas.find_contradiction()) return refuse(*why);
@@ -84,7 +90,7 @@ void add_consume(program::command parent, program::invocation& inv) {
                "Example: pessoa consume orders -o @-1h -e -f '%o %k %v\\n'");
   auto typed = std::make_shared<consume_arguments>();
   auto& o = typed->options;
-  app.add_words("TOPIC,--topic", o.topics, "One or more topics").required();
+  app.add_words("TOPIC,--topic", o.topics, "One or more topics; in a name, * stands for any text").required();
   app.add_parsed(
       "-o,--offset", o.range, [](const std::string& t) { return formats::parse_offset(t, wall_clock()); },
       "Start offset, or range of offsets (start)");
@@ -98,6 +104,8 @@ void add_consume(program::command parent, program::invocation& inv) {
   app.add_flag(
       "--latest", o.latest,
       "Read to the end, then print the newest record of each key that is not deleted ('%k\\t%v\\n')");
+  app.add_text("--where", o.where,
+               "Print only the records that satisfy this SQL condition, such as \"id = 7\"");
   app.add_flag("--uncommitted", o.uncommitted, "Also print the records of open and aborted transactions");
   app.add_text("-g,--group", o.group, "Join this consumer group, and resume from its committed offsets");
   app.add_text("--rack", o.rack, "Read from replicas in this rack, where there are any");

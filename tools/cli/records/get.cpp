@@ -8,6 +8,7 @@
 #include "services/program/values.hpp"
 #include "services/schemas/record_schemas.hpp"
 #include "services/schemas/text_encoder.hpp"
+#include "services/schemas/topic_columns.hpp"
 #include "tools/cli/command/command.hpp"
 #include "tools/cli/records/consume_printer.hpp"
 #include "tools/cli/topic/topic.hpp"
@@ -36,6 +37,26 @@ std::string key_of_fields(const std::vector<std::pair<std::string, std::string>>
     members.push_back(program::print(program::json(name)) + ':'
                       + (json_io::is_valid(value) ? value : program::print(program::json(value))));
   return '{' + program::join(members, ",") + '}';
+}
+
+// In the order of the topic's described key, if it has one.
+std::string key_of_fields(const client::cluster& cluster, const get_options& o) {
+  auto fields = o.fields;
+  if (const auto found = schemas::find_topic_columns(cluster, o.topic, nullptr);
+      found && *found && (*found)->description.key) {
+    const auto& members = *(*found)->description.key;
+    std::ranges::stable_sort(fields, {}, [&members](const auto& field) {
+      return std::ranges::find(members, field.first, &types::key_member::name);
+    });
+  }
+  return key_of_fields(fields);
+}
+
+std::string list_keys(std::vector<std::string> keys) {
+  constexpr size_t listed_max = 20;
+  const auto count = keys.size();
+  keys.resize(std::min(count, listed_max));
+  return program::join(keys, ", ") + (count > listed_max ? joined(" and ", count - listed_max, " more") : "");
 }
 
 // That of one of the first records; empty if none was found soon.
@@ -145,22 +166,22 @@ int get_keys(program::console& term, get_options o) {
   if (o.as_json && o.format && !o.format->json()) return refuse("--output json prints JSON: leave -f out");
   if (o.null_text && (o.as_json || (o.format && o.format->json())))
     return refuse("-Z cannot be used with JSON, which prints null");
-  if (!o.fields.empty()) o.keys.push_back(key_of_fields(o.fields));
   if (o.encodes_keys) o.schemas.encode.keys = "";
   if (const auto why = o.schemas.find_contradiction()) return refuse(*why);
   const auto cluster = program::connect(o.connection, term);
   if (!cluster) return program::fail(term, cluster.error());
+  if (!o.fields.empty()) o.keys.push_back(key_of_fields(*cluster, o));
   const auto missing = print_keys(term, *cluster, o);
   term.flush();
   if (!missing) return program::fail(term, missing.error());
   if (missing->empty()) return program::exit_ok;
   if (o.from > 0)
     return term.refuse(program::exit_not_found,
-                       joined("topic ", o.topic, " has no record with the key ",
-                              program::join(*missing, ", "), " from offset ", *o.from, " on"),
+                       joined("topic ", o.topic, " has no record with the key ", list_keys(*missing),
+                              " from offset ", *o.from, " on"),
                        "lower --from");
   return term.refuse(program::exit_not_found,
-                     joined("topic ", o.topic, " has no record with the key ", program::join(*missing, ", ")),
+                     joined("topic ", o.topic, " has no record with the key ", list_keys(*missing)),
                      advise_on_key(*cluster, o));
 }
 

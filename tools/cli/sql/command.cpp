@@ -7,6 +7,7 @@
 #include "schema/topic_config.hpp"
 #include "services/formats/input_source.hpp"
 #include "services/formats/text_encoding.hpp"
+#include "services/program/log_flag.hpp"
 #include "services/program/needed_rights.hpp"
 #include "services/program/values.hpp"
 #include "services/query/state_names.hpp"
@@ -66,12 +67,13 @@ std::optional<std::string> find_contradiction(const sql_options& o, program::com
     return "--follow prints values, and those of a table behind their keys: leave out --output";
   if (auto why = o.schemas.find_contradiction()) return why;
   if (inserts) return std::nullopt;
-  for (const char* flag : {"--name", "--commit-interval", "--state-dir", "--replicas", "--metrics-listen",
-                           "--encode", "--encode-keys", "--drop-unmatched", "--earlier-results"})
+  for (const char* flag :
+       {"--name", "--commit-interval", "--state-dir", "--replicas", "--metrics-listen", "--encode",
+        "--encode-keys", "--drop-unmatched", "--earlier-results", "--accept-changed-types"})
     if (app.given(flag)) return std::string{flag} + " needs INSERT INTO";
   if (o.continuous.worker.settings.on_bad_record == streams::bad_record_policy::dead_letter)
     return "--on-bad-record dead-letter needs INSERT INTO: a SELECT writes nothing";
-  for (const char* flag : {"--grace", "--close-when-idle", "--wait-after-idle"})
+  for (const char* flag : {"--grace", "--emit", "--close-when-idle", "--wait-after-idle"})
     if (!o.follows && app.given(flag))
       return std::string{flag} + " needs INSERT INTO or --follow: in a query that ends, no record is late";
   return std::nullopt;
@@ -178,7 +180,8 @@ int run_statement(program::console& term, const sql_options& o, program::command
   if (!parsed) return program::fail(term, parsed.error());
   const auto target = parsed->target;
   auto continuous = o.continuous;
-  continuous.statement = query::describe_conversions(o.schemas, o.zone) + parsed->text;
+  continuous.statement = query::describe_conversions(o.schemas, o.zone)
+                         + (continuous.emits_updates ? ", updates " : "") + parsed->text;
   continuous.encoding = o.schemas.encode;
   continuous.worker.settings.statement = parsed->text;
   if (const auto contradiction = find_contradiction(o, app, target.has_value()))
@@ -200,14 +203,18 @@ int run_statement(program::console& term, const sql_options& o, program::command
                            .decoding = *decoding,
                            .is_view = *prefers,
                            .copies_stored_keys = target && decoding->parts.keys && !o.schemas.encode.keys};
-  if (continuous.follows_earlier_release() && !continuous.has_changed() && sql::has_key_alias(*parsed))
-    return term.refuse(program::exit_failed,
-                       "AS _key now sets the key, so the results of this query would change",
-                       "to keep the member _key, leave out AS _key, and list the names as in INSERT INTO t "
-                       "(n, _key) SELECT ...");
+  if (const char* alias = sql::find_record_alias(*parsed);
+      alias != nullptr && continuous.follows_earlier_release() && !continuous.has_changed())
+    return term.refuse(
+        program::exit_failed,
+        joined("AS ", alias, " now sets the ", alias + 1, ", so the results of this query would change"),
+        joined("to keep the member ", alias, ", leave out AS ", alias,
+               ", and list the names as in INSERT INTO t (n, ", alias, ") SELECT ..."));
   bool keeps_samples = false; // a view plans again without reading its record
   const query_planner plan = [&](const continuous_options& recalled) {
-    if (target && !recalled.earlier.is_view()) setup.earlier = recall_types(*cluster, *target, recalled);
+    if (target && !recalled.earlier.is_view() && !recalled.follows_flags())
+      setup.earlier = recall_types(*cluster, *target, recalled);
+    setup.checks_names = recalled.follows_earlier_release();
     if (setup.is_continuous && !keeps_samples) setup.samples = recall_samples(recalled);
     setup.has_changed = recalled.has_changed();
     auto planned = query::plan_query(*cluster, *parsed, setup);
@@ -247,11 +254,18 @@ int run_statement(program::console& term, const sql_options& o, program::command
       return term.refuse(program::exit_usage,
                          "the results' schema has a local timestamp, which --time-zone would shift to UTC",
                          "leave out --time-zone, or give the field a timestamp type with a zone");
+  if (continuous.emits_updates && query->plan->is_view())
+    return term.usage("a view always updates its windows: leave out --emit", program_name);
   if (o.follows && query->plan->is_view()) return preview_view(*cluster, *query, continuous, plan, term);
   if (query->plan->is_view())
     return run_stored_view(*cluster, *query, *schemas, *target, continuous, plan, term);
   return target || o.follows ? run_continuous(*cluster, *query, *schemas, target, continuous, plan, term)
                              : run_select(*cluster, *query, o, term);
+}
+
+result<bool> parse_emits_updates(const std::string& text) {
+  if (text == "final" || text == "updates") return text == "updates";
+  return error{ec::invalid_argument, pessoa::quoted(text) + " is neither final nor updates"};
 }
 
 void add_sql_flags(program::command root, sql_options& o) {
@@ -267,6 +281,10 @@ void add_sql_flags(program::command root, sql_options& o) {
   root.add_flag("--follow", o.follows, "Run a SELECT continuously, and print what an INSERT would write");
   root.add_parsed("--grace", o.continuous.grace, program::parse_duration,
                   "How long continuous windows and joins wait for records that are out of order");
+  root.add_parsed("--emit", o.continuous.emits_updates, parse_emits_updates,
+                  "final: each window of a stream once (default); updates: after each of its records");
+  root.add_flag("--accept-changed-types", o.continuous.accepts_changed_types,
+                "An aggregate of a stream goes on, although a column that it reads has got another type");
   root.add_flag("--drop-unmatched", o.continuous.drops_unmatched,
                 "A stream's record that finds no row in a joined table does not become a dead letter");
   root.add_parsed("--earlier-results", o.continuous.on_earlier_results, parse_earlier_results,
@@ -325,6 +343,7 @@ int run_query(const std::vector<std::string>& arguments, const query_host& host,
 void add_sql(program::command root, program::invocation& inv) {
   auto o = std::make_shared<sql_options>();
   add_sql_flags(root, *o);
+  program::add_log_format(root, inv.term);
   root.footer(
       "The dialect is a subset of PostgreSQL's, and JSON members are columns. A compacted topic is a table "
       "of its\n"

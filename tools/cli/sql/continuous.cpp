@@ -1,10 +1,12 @@
 #include "tools/cli/sql/continuous.hpp"
 
 #include "client/scan.hpp"
+#include "client/worker/state_proof.hpp"
 #include "schema/base/shell_word.hpp"
 #include "schema/error_reasons.hpp"
 #include "services/program/values.hpp"
 #include "services/query/column_loss.hpp"
+#include "services/query/flag_migration.hpp"
 #include "services/query/regrouping.hpp"
 #include "services/query/schema_watch.hpp"
 #include "services/query/statement_record.hpp"
@@ -90,8 +92,9 @@ public:
     if (!target) schemas_.preview_signals = &signals_;
     const std::string application = target ? application_of(options_, *target) : preview_name;
     const auto output = target.value_or(preview_name);
-    topology_ = std::make_unique<query::sql_topology>(plan_, application, output,
-                                                      options_.grace.value_or(0ms), tables_.get(), schemas_);
+    const query::topology_options wanted{options_.grace.value_or(0ms), options_.emits_updates, tables_.get(),
+                                         plan_.grouping && !plan_.stream_join ? &earlier_rows_ : nullptr};
+    topology_ = std::make_unique<query::sql_topology>(plan_, application, output, wanted, schemas_);
     topology_->record_statement(options_.statement);
     topology_->on_first_record([this] { note_first_record(); });
     if (target) topology_->tag_descriptions(query_.topics, *target, read_columns_);
@@ -171,10 +174,13 @@ private:
   }
 
   client::result<void> insert(const std::string& target) {
-    if (const auto migrated =
-            options_.follows_earlier_release() ? migrate_state(target) : client::result<void>{};
-        !migrated)
-      return report_failed_start(cluster_, target, options_, migrated.error());
+    auto migrated = options_.follows_earlier_release() ? migrate_state(target) : client::result<void>{};
+    if (migrated)
+      migrated = query::migrate_flags(
+          cluster_, plan_, *topology_, schemas_,
+          {application_of(options_, target), target, options_.grace.value_or(0ms), flags_.settings.replicas},
+          options_.earlier, [this](const std::string& text) { term_.say(text); });
+    if (!migrated) return report_failed_start(cluster_, target, options_, migrated.error());
     if (const auto& table = plan_.sources.front(); table.is_table && options_.has_changed())
       term_.warn("the changed statement applies only to later records, because this query copies "
                  + table.topic
@@ -184,7 +190,7 @@ private:
       const auto prepared =
           prepare_table_target(cluster_, query_.topics.front(), target, flags_.settings, term_);
       if (!prepared) return report_failed_start(cluster_, target, options_, prepared.error());
-    } else if (!plan_.grouping) {
+    } else if (!plan_.grouping && !plan_.sets_key) {
       warn_of_compacted_target(cluster_, target, term_);
     }
     flags_.settings.on_metrics = [this](const streams::metrics& now) {
@@ -205,14 +211,25 @@ private:
     auto why = streams::with_remedy_for(remedy_wording::sql, ended.error(), application);
     if (why.reason == error_reason::group_refuses_member || why.reason == error_reason::group_is_queue)
       why.hint = "stop the workers of the other statement, or give this one a --name of its own";
+    if (why.reason == error_reason::topology_changed) why.message.insert(0, name_added_totals());
     return why;
+  }
+
+  [[nodiscard]] std::string name_added_totals() const {
+    const auto stored = options_.earlier.names.find(query::totals_name);
+    if (!plan_.grouping || stored == options_.earlier.names.end()) return {};
+    std::vector<std::string> added;
+    for (const auto& each : plan_.grouping->totals)
+      if (!stored->second.definition.contains(' ' + each.text)) added.push_back(each.text);
+    return added.empty()
+               ? ""
+               : "you have added " + program::join(added, " and ") + ", which the stored groups lack; ";
   }
 
   client::result<void> follow() {
     preview_options options{.to = preview_name,
                             .settings = flags_.settings,
-                            .prints_keys = plan_.writes_table(),
-                            .tombstone_text = "null",
+                            .prints_keys = plan_.writes_table() || plan_.sets_key,
                             .decoding = schemas_.of_results()};
     options.settings.log = [this](const std::string& line) { term_.log(line); };
     for (const auto& each : plan_.sources)
@@ -254,8 +271,8 @@ private:
     if (std::exchange(records_read_, records_read) != records_read || !is_at_end) busy_at_ = now;
     const bool is_quiet = now - busy_at_ >= quiet_time;
     report(is_quiet);
-    const bool holds_results =
-        has_closing_windows(plan_) || (plan_.stream_join && plan_.sources[1].is_left_join);
+    const bool holds_results = (has_closing_windows(plan_) && !options_.emits_updates)
+                               || (plan_.stream_join && plan_.sources[1].is_left_join);
     if (is_quiet && holds_results && !flags_.settings.close_when_idle
         && !std::exchange(has_named_idleness_, true))
       term_.say(std::string{"the input has stopped, and "}
@@ -280,6 +297,7 @@ private:
   const program::interrupts& signals_;
   const query::schema_watch* schema_watch_; // may be null
   query::stream_schemas schemas_;
+  reports::earlier_rows earlier_rows_{cluster_};
   std::stop_source stop_;
   std::atomic<bool> has_first_record_ = false;
   std::unique_ptr<query::followed_tables> tables_;
@@ -289,6 +307,15 @@ private:
   steady_clock::time_point busy_at_ = steady_clock::now(), partitions_checked_at_ = busy_at_;
   bool has_named_idleness_ = false;
 };
+
+// The worker refuses those, and names the way to bring the state back.
+bool has_restored_offsets(const client::cluster& cluster, const std::string& application) {
+  const auto group = client::admin{cluster}.describe_group(application);
+  return group && std::ranges::any_of(group->offsets, [&cluster](const client::group_offset& each) {
+           const auto topic = cluster.topic(each.at.topic);
+           return client::has_state_writes(each.metadata) && topic && topic->restore_source != 0;
+         });
+}
 
 // A state that begins empty must have all input before it, and no earlier results beside it.
 client::result<void> prepare_state(const client::cluster& cluster, const sql::plan& plan,
@@ -306,8 +333,34 @@ client::result<void> prepare_state(const client::cluster& cluster, const sql::pl
                                      ", which would leave out the records that it has read"),
                               "insert into another topic; or start over with: " + earlier->reset_commands}
         .why;
-  if (!plan.grouping || !plan.writes_table()) return {};
+  if (!plan.grouping || !plan.writes_table()
+      || (options.is_new() && has_restored_offsets(cluster, application)))
+    return {};
   return settle_earlier_results(cluster, application, target, options.on_earlier_results, term);
+}
+
+// A team that has rights only on a prefix gets a name that begins with that of the output.
+client::result<std::string> choose_name(const client::cluster& cluster, const std::string& target,
+                                        program::console& term) {
+  const auto usual = "sql-" + target, within_prefix = target + ".query";
+  const auto earlier = find_earlier_runs(cluster, usual, term);
+  if (earlier && !earlier->stages.empty()) return usual;
+  const auto other = find_earlier_runs(cluster, within_prefix, term);
+  if (other && !other->stages.empty()) return within_prefix;
+  if (earlier || earlier.error().code != ec::topic_denied || !other) return usual;
+  // The user may have lost the rights on a query that has run.
+  const auto output = client::admin{cluster}.describe_topic(target);
+  if (!output && output.error().code != ec::unknown_topic) return output.error();
+  if (!output || std::ranges::all_of(output->partitions, [](const auto& each) {
+        return !each.error && each.high_watermark == 0;
+      }))
+    return within_prefix;
+  return sql::query_failure{
+      ec::topic_denied,
+      joined("topic ", target, " has records, and this user cannot see whether the query ", usual,
+             " has written them"),
+      "ask for the rights that --rights prints; or, for a new query, give --name " + within_prefix}
+      .why;
 }
 
 bool has_changed_description(const client::cluster& cluster, const query::planned_query& query) {
@@ -326,6 +379,7 @@ plan_after_change(const client::cluster& cluster, const std::string& target, con
     const auto earlier = streams::fetch_record(cluster, application_of(options, target));
     const bool is_known = earlier || earlier.error().code == ec::not_found;
     if (is_known) options.earlier = earlier ? *earlier : streams::topology_record{};
+    options.accepts_changed_types = false; // it is meant for the change that the user has seen
     auto planned = is_known ? plan(options) : client::result<query::planned_query>{earlier.error()};
     if (planned || !query::is_temporary(planned.error()) || signals.raised()) return planned;
     if (!has_said) term.log("waiting: " + client::to_string(planned.error()));
@@ -341,6 +395,7 @@ client::result<void> run_with_current_plans(const client::cluster& cluster, quer
                                             continuous_options options, const query_planner& plan_again,
                                             program::console& term) {
   const program::interrupts signals{term.stop_token()};
+  PESSOA_TRY(options.worker.report, open_metrics(options.worker, term)); // one page for all plans
   for (;;) {
     const auto began = steady_clock::now();
     bool has_first_record = false;
@@ -380,9 +435,16 @@ bool continuous_options::has_changed() const {
   return !checksum.empty() && checksum != query::statement_checksum(statement);
 }
 
+// Without a state, their record is like that of a query of release 0.4, whose rules no other statement needs.
+bool continuous_options::follows_flags() const {
+  return query::has_state_of_flags(earlier)
+         || (!is_new() && earlier.names.empty() && query::recorded_rules(earlier.statement) == 1
+             && query::recorded_checksum(earlier.statement) != query::statement_checksum(statement));
+}
+
 bool continuous_options::follows_earlier_release() const {
   const auto types = sql::type_record::decode(earlier.types);
-  return !is_new() && !earlier.is_view() && (!types || !types->divides_integers);
+  return !is_new() && !earlier.is_view() && !follows_flags() && (!types || !types->divides_integers);
 }
 
 std::string application_of(const continuous_options& options, const std::string& target) {
@@ -391,6 +453,9 @@ std::string application_of(const continuous_options& options, const std::string&
 
 client::result<void> recall_earlier_runs(const client::cluster& cluster, const std::string& target,
                                          continuous_options& options, program::console& term) {
+  if (!options.name) {
+    PESSOA_TRY(options.name, choose_name(cluster, target, term));
+  }
   const auto application = application_of(options, target);
   PESSOA_TRY(options.earlier, find_earlier_runs(cluster, application, term));
   if (query::recorded_rules(options.earlier.statement) > query::present_rules)
@@ -413,17 +478,20 @@ std::optional<sql::earlier_run> recall_types(const client::cluster& cluster, con
     if (!group) return group.error().code != ec::not_found;
     return std::ranges::any_of(group->offsets, [](const auto& each) { return each.committed > 0; });
   };
-  return sql::earlier_run{sql::type_record::decode(options.earlier.types), options.has_changed(),
+  return sql::earlier_run{sql::type_record::decode(options.earlier.types),
+                          options.has_changed(),
                           has_committed,
                           joined(command_for("streams reset", application, "--yes"), "; ",
                                  command_for("topic delete", target, "--yes")),
-                          std::move(definitions)};
+                          std::move(definitions),
+                          options.accepts_changed_types};
 }
 
 // A view takes any change, so its new statement settles the types anew.
 std::optional<sql::field_samples> recall_samples(const continuous_options& options) {
   const auto& earlier = options.earlier;
-  if (options.is_new() || (options.has_changed() && (earlier.is_view() || view::can_adopt(earlier))))
+  if (options.is_new() || options.follows_flags()
+      || (options.has_changed() && (earlier.is_view() || view::can_adopt(earlier))))
     return sql::field_samples{};
   return sql::type_record::decode(earlier.types).value_or(sql::type_record{}).samples;
 }
@@ -449,9 +517,12 @@ int run_continuous(const client::cluster& cluster, const query::planned_query& q
     return term.usage(has_needless_grace ? "--grace needs a window, or a join that begins with a stream"
                                          : "--close-when-idle needs a window or a join of streams",
                       "pessoa sql");
-  if (schemas.encoders.keys && !query.plan->grouping)
-    return term.usage("--encode-keys needs GROUP BY: other results keep the keys of their input records",
-                      "pessoa sql");
+  if (options.emits_updates && (!has_closing_windows(*query.plan) || query.plan->window()->is_session))
+    return term.usage("--emit updates needs tumble or hop", "pessoa sql");
+  if (schemas.encoders.keys && !query.plan->grouping && !query.plan->sets_key)
+    return term.usage(
+        "--encode-keys needs GROUP BY or AS _key: other results keep the keys of their input records",
+        "pessoa sql");
   for (const auto& each : query.plan->warnings)
     term.warn(each);
   if (options.is_trial) return program::exit_ok;

@@ -15,7 +15,7 @@ struct continuous_options {
   std::optional<std::chrono::milliseconds> grace;
   std::chrono::milliseconds step_interval{25}; // the least time between two steps of a view
   std::string statement = {};                  // with the flags that decide its results
-  bool drops_unmatched = false;
+  bool drops_unmatched = false, emits_updates = false, accepts_changed_types = false;
   earlier_results on_earlier_results = earlier_results::refuse;
   schemas::encode_options encoding = {};
   streams::topology_record earlier = {}; // of its last run
@@ -25,6 +25,8 @@ struct continuous_options {
   [[nodiscard]] bool is_new() const { return earlier.stages.empty(); }
   // Its last run had another statement.
   [[nodiscard]] bool has_changed() const;
+  // Its last run was one of `pessoa streams run`, which has stored no types.
+  [[nodiscard]] bool follows_flags() const;
   [[nodiscard]] bool follows_earlier_release() const;
 };
 
@@ -32,7 +34,7 @@ using query_planner = std::function<client::result<query::planned_query>(const c
 
 std::string application_of(const continuous_options& options, const std::string& target);
 
-// Sets `options.earlier`. Error also: invalid_config, if a later release has run it.
+// Sets `options.name` and `options.earlier`. Error also: invalid_config, if a later release has run it.
 client::result<void> recall_earlier_runs(const client::cluster& cluster, const std::string& target,
                                          continuous_options& options, program::console& term);
 // The run that the next plan of an INSERT has to fit. None if it is new. `cluster` outlives it.

@@ -1,5 +1,7 @@
-// pessoa streams list | describe APP | reset APP --yes
+// pessoa streams list | describe APP | reset APP --yes | delete APP --yes
 #include "pessoa/streams/run.hpp"
+#include "schema/base/joined.hpp"
+#include "schema/topic_ownership.hpp"
 #include "services/connect/command/topic_readers.hpp"
 #include "services/program/connection.hpp"
 #include "services/program/json.hpp"
@@ -84,7 +86,7 @@ int list_applications(program::console& term, const application_options& o) {
   if (o.as_json)
     term.data_line(program::print(reports::applications_as_json(*all)));
   else if (all->empty())
-    term.say("no stream application has run on this cluster; 'pessoa streams run' starts one");
+    term.say("no stream application has run on this cluster; 'pessoa sql' starts one with INSERT");
   else
     term.write(applications_as_text(*all));
   return program::exit_ok;
@@ -120,6 +122,38 @@ int reset_application(program::console& term, const application_options& o) {
   return program::exit_ok;
 }
 
+// The topology goes last, so the command can be repeated after a failure.
+client::result<void> remove_application(const client::cluster& cluster, const std::string& id,
+                                        program::console& term) {
+  PESSOA_TRY(const auto before, streams::describe(cluster, id));
+  const client::admin admin{cluster};
+  if (before.workers == 0)
+    for (const auto& stage : before.stages)
+      for (const auto& name : stage.outputs)
+        if (const auto output = cluster.topic(name);
+            output && output->owner == joined(query_owner_prefix, id)) {
+          PESSOA_CHECK(admin.set_owner(name, ""));
+          term.say("topic " + name + " keeps its records, and anybody may write to it");
+        }
+  PESSOA_TRY(const auto deleted, streams::reset(cluster, id));
+  term.say("deleted the offsets of " + id + ", and " + program::join(deleted, ", "));
+  if (const auto letters = id + ".dead"; cluster.topic(letters))
+    term.say("topic " + letters + " keeps its dead letters");
+  return {};
+}
+
+int delete_application(program::console& term, const application_options& o) {
+  if (!o.yes)
+    return term.usage(
+        "this deletes the application's state and offsets, and frees its output: confirm with --yes",
+        "pessoa streams delete");
+  const auto cluster = program::connect(o.connection, term);
+  if (!cluster) return program::fail(term, cluster.error());
+  program::announce(term, *cluster);
+  const auto removed = remove_application(*cluster, o.application, term);
+  return removed ? program::exit_ok : program::fail_at_runtime(term, removed.error());
+}
+
 } // namespace
 
 void add_streams_administration(program::command root, program::invocation& inv) {
@@ -143,6 +177,9 @@ void add_streams_administration(program::command root, program::invocation& inv)
       o->as_json);
   with_id(add("reset", "Delete the state and offsets of an application without workers; its output stays",
               reset_application))
+      .add_flag("--yes", o->yes, "Do not ask");
+  with_id(add("delete", "Remove an application without workers; its output stays, and loses its owner",
+              delete_application))
       .add_flag("--yes", o->yes, "Do not ask");
 }
 

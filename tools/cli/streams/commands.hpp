@@ -7,7 +7,7 @@
 
 namespace pessoa::cli {
 
-void add_streams_run(program::command root, program::invocation& inv);
-void add_streams_administration(program::command root, program::invocation& inv); // describe, reset
+void add_former_flags(program::command root, program::invocation& inv);
+void add_streams_administration(program::command root, program::invocation& inv);
 
 } // namespace pessoa::cli

@@ -1,5 +1,5 @@
-// pessoa streams and pessoa sql: run pessoa-streams with the same arguments. A separate program, so that a node links
-// neither SQLite nor the parser of SQL.
+// pessoa streams and pessoa sql: run pessoa-streams with the same arguments. A separate program, so that a node does not
+// link their workers.
 #include "tools/cli/command/command.hpp"
 #include "tools/cli/command/sibling.hpp"
 
@@ -12,7 +12,8 @@ void add_streams(program::command root, program::invocation& inv) {
               {"sql", "pessoa-streams", "Query topics with SQL, once or continuously",
                "pessoa sql is not installed", remedy});
   add_sibling(root, inv,
-              {"streams", "pessoa-streams", "Filter, aggregate and window JSON records, exactly once",
+              {"streams", "pessoa-streams",
+               "List, describe, reset and delete continuous queries and stream applications",
                "pessoa streams is not installed", remedy});
 }
 

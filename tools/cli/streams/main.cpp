@@ -15,9 +15,10 @@ int main(int argc, char** argv) {
                        {argv + 1, argv + argc}, term);
   auto add_all = [](command root, invocation& inv) {
     root.require_subcommand();
-    add_streams_run(root, inv);
+    add_former_flags(root, inv);
     add_streams_administration(root, inv);
   };
-  return run_program("pessoa streams", "Filter, aggregate and window JSON records, exactly once", add_all,
+  return run_program("pessoa streams",
+                     "List, describe, reset and delete continuous queries and stream applications", add_all,
                      {argv + 1, argv + argc}, term);
 }

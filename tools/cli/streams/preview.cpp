@@ -4,10 +4,8 @@
 #include "client/worker/remedy.hpp"
 #include "pessoa/streams/test_driver.hpp"
 #include "pessoa/streams/topology.hpp"
-#include "schema/error_reasons.hpp"
 #include "services/program/values.hpp"
 #include "services/streams/core/plan.hpp"
-#include "tools/cli/records/early_end.hpp"
 
 #include <algorithm>
 #include <set>
@@ -35,13 +33,10 @@ public:
       for (const auto& each : topic.partitions)
         partitions.push_back({name, each.index});
     }
-    const auto& source = reader_.source();
-    PESSOA_TRY(const auto logs, options_.ends
-                                    ? await_ends(source, partitions, announced_wait(term_, cluster, signals_))
-                                    : source.offsets_of(partitions));
+    PESSOA_TRY(const auto logs, reader_.source().offsets_of(partitions));
     client::partition_ranges ranges;
     for (size_t i = 0; i < partitions.size(); ++i) {
-      ranges[partitions[i]] = {logs[i].start, options_.ends ? logs[i].end : client::scan::no_end};
+      ranges[partitions[i]] = {logs[i].start, client::scan::no_end};
       ends_[partitions[i]] = logs[i].end;
       behind_.insert(partitions[i]);
     }
@@ -58,26 +53,20 @@ public:
   client::result<void> run(streams::test_driver& driver, const std::string& dead_letter_topic) {
     for (auto advanced_to = steady_clock::now(); !signals_.raised() && !term_.reader_gone();) {
       auto polled = reader_.poll(milliseconds{100});
-      if (!polled && polled.error().code == ec::offset_out_of_range
-          && polled.error().reason != error_reason::overtaken_by_compaction)
+      if (!polled && polled.error().code == ec::offset_out_of_range)
         return client::with_remedy(ec::offset_out_of_range, polled.error().message,
                                    "records were deleted before they were read: start it again");
       PESSOA_TRY(const auto records, std::move(polled));
       empty_polls_ = records.empty() ? empty_polls_ + 1 : 0;
       report_troubles();
       PESSOA_CHECK(enqueue(records, driver));
-      // With a fixed end, results do not depend on how long the reading takes.
-      const auto passed =
-          options_.ends ? milliseconds{0} : duration_cast<milliseconds>(steady_clock::now() - advanced_to);
+      const auto passed = duration_cast<milliseconds>(steady_clock::now() - advanced_to);
       advanced_to += passed;
       driver.advance(passed);
       resume_processed(driver);
-      const bool done = options_.ends && behind_.empty() && reader_.is_done();
-      if (done) driver.finish();
       print(driver);
       driver.records(dead_letter_topic); // a preview only counts them
       if (options_.check) PESSOA_CHECK(options_.check(driver.metrics(), driver.stored_bytes()));
-      if (done) break;
     }
     return {};
   }
@@ -96,7 +85,7 @@ public:
       const auto decoded = decoding_.to_text(stored);
       const auto& shown = decoded ? *decoded : stored;
       if (options_.prints_keys) term_.write(std::string{shown.key.value_or("")} + "\t");
-      term_.data_line(shown.value.value_or(options_.tombstone_text));
+      term_.data_line(shown.value.value_or("null"));
     }
     term_.flush();
   }
@@ -119,14 +108,7 @@ private:
       if (driver.waiting_records(at) > waiting_records_max && paused_.insert(at).second)
         reader_.pause(at, true);
     }
-    if (options_.ends) {
-      for (const auto& [at, range] : reader_.ranges()) { // compaction moves them
-        if (ends_.at(at) < range.end) warn_of_later_records(term_, at);
-        move_end(at, range.end);
-      }
-    } else if (has_new_records && options_.from.size() > 1) {
-      PESSOA_CHECK(note_ends(reader_.source()));
-    }
+    if (has_new_records && options_.from.size() > 1) PESSOA_CHECK(note_ends(reader_.source()));
     if (uncommitted_ && steady_clock::now() >= probe_at_ && reader_.source().troubles().empty()) {
       std::ignore = note_ends(*uncommitted_); // the fetches report a leader that cannot be asked
       probe_at_ = steady_clock::now() + probe_interval;
@@ -194,14 +176,12 @@ void report_skipped(const streams::metrics& counted, program::console& term) {
 client::result<void> preview(const streams::topology& app, const client::cluster& cluster,
                              const preview_options& options, program::console& term,
                              const program::interrupts& signals) {
-  const auto compaction = options.ends ? client::on_compaction::read_past : client::on_compaction::ignore;
-  PESSOA_TRY(auto reader,
-             client::scan::open(
-                 cluster, {.deleted = client::on_deleted::fail, .compaction = compaction, .settings = {}}));
+  PESSOA_TRY(auto reader, client::scan::open(cluster, {.deleted = client::on_deleted::fail,
+                                                       .compaction = client::on_compaction::ignore,
+                                                       .settings = {}}));
   previewer input{std::move(reader), options, term, signals};
   PESSOA_TRY(const auto partitions, input.assign(cluster));
-  if (const auto plan = streams::plan::make(app.internals());
-      plan && (*plan)->uses_event_time && !options.ends)
+  if (const auto plan = streams::plan::make(app.internals()); plan && (*plan)->uses_event_time)
     PESSOA_CHECK(input.watch_transactions(cluster));
   auto settings = options.settings;
   if (settings.on_bad_record == streams::bad_record_policy::dead_letter)
@@ -212,12 +192,11 @@ client::result<void> preview(const streams::topology& app, const client::cluster
     driver.emplace(app, streams::driver_options{partitions, settings, wall.count()});
     auto ended = input.run(*driver, app.internals().application + ".dead");
     report_skipped(driver->metrics(), term);
-    if (options.ends && signals.raised()) return interrupted_before_end();
     return ended;
   } catch (const streams::stopped& e) {
     if (driver) input.print(*driver);
     if (e.error.code != ec::shutting_down || !signals.raised()) return e.error;
-    return options.ends ? interrupted_before_end() : client::result<void>{};
+    return {};
   }
 }
 

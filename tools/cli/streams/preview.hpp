@@ -17,14 +17,12 @@ struct preview_options {
   std::string to; // the topic whose records are printed
   streams::settings settings;
   bool prints_keys = false;
-  bool ends = false; // at the present end of the input, after closing all windows
   // Called often, with the memory of the state and the waiting records. Its error ends the preview.
   std::function<client::result<void>(const streams::metrics&, size_t stored_bytes)> check = {};
-  std::string tombstone_text = {};       // printed in place of the value
   schemas::decoding_setup decoding = {}; // of the results
 };
 
-// It warns of records that were deleted before it read them. With `ends`, it then fails after printing the results.
+// Runs until a signal comes. It fails if records are deleted before it has read them.
 client::result<void> preview(const streams::topology& app, const client::cluster& cluster,
                              const preview_options& options, program::console& term,
                              const program::interrupts& signals);

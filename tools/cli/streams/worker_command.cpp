@@ -72,16 +72,15 @@ result<program::metrics_output> open_metrics(const worker_flags& flags, program:
 client::result<void> run_worker(const streams::topology& app, const client::cluster& cluster,
                                 const worker_flags& flags, program::console& term,
                                 const program::interrupts& signals, std::stop_source stop) {
-  PESSOA_TRY(const auto report, open_metrics(flags, term));
   streams::metrics last;
   auto settings = flags.settings;
   settings.log = [&term](const std::string& line) { term.log(line); };
   settings.on_metrics = [&](const streams::metrics& now) {
     last = now;
     if (flags.settings.on_metrics) flags.settings.on_metrics(now);
-    if (report)
-      report(to_prometheus(now, app.internals().application),
-             now.running_tasks < now.tasks ? "tasks are restoring their state" : "");
+    if (flags.report)
+      flags.report(to_prometheus(now, app.internals().application),
+                   now.running_tasks < now.tasks ? "tasks are restoring their state" : "");
   };
   const program::end_watch watch{signals, -1, [&stop] { stop.request_stop(); }};
   program::announce(term, cluster);

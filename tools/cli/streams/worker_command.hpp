@@ -1,4 +1,4 @@
-// The flags and the life of a worker, which `pessoa streams run` and `pessoa sql` share.
+// The flags and the life of a worker of `pessoa sql`.
 #pragma once
 
 #include "pessoa/streams/run.hpp"
@@ -14,7 +14,7 @@ struct worker_flags {
   streams::settings settings;
   std::map<std::string, std::string> client_settings;
   std::optional<host_port> metrics_address;
-  program::metrics_output report; // of a part of `pessoa run`; else empty
+  program::metrics_output report; // may be empty
 };
 
 // `about_memory` is the help of --memory.
@@ -26,7 +26,7 @@ client::result<client::cluster> connect(const worker_flags& flags, program::cons
 // The flags' `report`, or a page at their address, which lives as long as the result. Empty without either.
 result<program::metrics_output> open_metrics(const worker_flags& flags, program::console& term);
 
-// Works until a signal comes or `stop` is requested, and prints the totals. It calls the flags' on_metrics too.
+// Works until a signal comes or `stop` is requested, and prints the totals. It calls the flags' on_metrics and `report`.
 client::result<void> run_worker(const streams::topology& app, const client::cluster& cluster,
                                 const worker_flags& flags, program::console& term,
                                 const program::interrupts& signals, std::stop_source stop = {});

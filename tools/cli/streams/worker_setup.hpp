@@ -1,4 +1,4 @@
-// The steps that `pessoa streams run` and `pessoa sql` take before they start a worker.
+// The steps that `pessoa sql` takes before it starts a worker.
 #pragma once
 
 #include "services/streams/worker/topology_record.hpp"

@@ -1,14 +1,9 @@
-{{/* The values of each connector and query, with its name, kind, main file and all its files, as a JSON list. */}}
+{{/* The values of each pipeline, with its name and all its files, as a JSON list. */}}
 {{- define "pessoa.workers" -}}
 {{- $all := list }}
-{{- range $kind, $workers := dict "connector" .Values.connectors "query" .Values.queries }}
-{{- range $key, $worker := $workers }}
-{{- $isQuery := eq $kind "query" }}
-{{- $own := dict "name" (printf "%s-%s-%s" (include "pessoa.name" $) $kind $key) "kind" $kind }}
-{{- $_ := set $own "file" (ternary "query.sql" "connect.toml" $isQuery) }}
-{{- $_ := set $own "files" (dict $own.file (ternary $worker.sql $worker.config $isQuery)) }}
+{{- range $key, $worker := .Values.pipelines }}
+{{- $own := dict "name" (printf "%s-pipeline-%s" (include "pessoa.name" $) $key) "files" (dict "pipeline.toml" $worker.file) }}
 {{- $all = append $all (mergeOverwrite (deepCopy $worker) $own) }}
-{{- end }}
 {{- end }}
 {{- toJson $all }}
 {{- end }}

@@ -22,9 +22,7 @@ resources: {{ toJson .Values.jobResources }}
 {{- $lines = append $lines (printf ": > /tmp/rights/%s" .) }}
 {{- end }}
 {{- range include "pessoa.workers" $root | fromJsonArray }}
-{{- $line := printf (ternary "note_rights %s sql --rights --file /etc/pessoa-workers/%[1]s/%s" "note_rights %s connect rights /etc/pessoa-workers/%[1]s/%s" (eq .kind "query")) .name .file }}
-{{- range ternary .args list (eq .kind "query") }}{{ $line = printf "%s '%s'" $line (replace "'" `'\''` .) }}{{ end }}
-{{- $lines = append $lines $line }}
+{{- $lines = append $lines (printf "note_rights %s run --rights /etc/pessoa-workers/%[1]s/pipeline.toml" .name) }}
 {{- end -}}
 command: [bash, -c, {{ append $lines (index . 1) | join "\n" | replace "$" "$$" | toJson }}, pessoa]
 {{- end }}

@@ -2,6 +2,9 @@
 {{- if not (regexMatch "^[a-z]([-a-z0-9]{0,28}[a-z0-9])?$" (include "pessoa.name" .)) }}
 {{- fail (printf "the name %s becomes part of host names: give the release, or fullnameOverride, at most 30 small letters, digits and hyphens, beginning with a letter" (include "pessoa.name" .)) }}
 {{- end }}
+{{- if or .Values.connectors .Values.queries }}
+{{- fail "pipelines has replaced connectors and queries: move connectors.NAME.config to pipelines.NAME.file, and write a query there as [query.NAME] with sql = \"INSERT ...\"; each goes on from its positions" }}
+{{- end }}
 {{- if and .Values.insecure .Values.secret }}
 {{- fail "the value secret secures the cluster, and insecure leaves it open: remove insecure, or else secret" }}
 {{- end }}

@@ -12,12 +12,12 @@ spec:
     matchExpressions:
       - {key: app.kubernetes.io/name, operator: In, values: {{ prepend (include "pessoa.deployments" . | fromJsonArray) $name | toJson }}}
   podMetricsEndpoints:
-    # Nodes and connectors have this port. The alert rules expect the nodes in the job "pessoa".
+    # Nodes and pipelines have this port. The alert rules expect the nodes in the job "pessoa".
     - port: http
       relabelings:
         - {targetLabel: job, replacement: pessoa}
         - sourceLabels: [__meta_kubernetes_pod_label_app_kubernetes_io_component]
-          regex: connector
+          regex: pipeline
           targetLabel: job
           replacement: pessoa-connect
 ---

@@ -1,7 +1,6 @@
-{{- /* Connectors and continuous queries. */ -}}
+{{- /* A Deployment of `pessoa run` for each pipeline. */ -}}
 {{- range $worker := include "pessoa.workers" . | fromJsonArray }}
 {{- $name := $worker.name }}
-{{- $isQuery := eq $worker.kind "query" }}
 ---
 apiVersion: v1
 kind: ConfigMap
@@ -17,32 +16,26 @@ spec:
   replicas: {{ hasKey $worker "replicas" | ternary $worker.replicas 1 | int }}
   # Workers of one application must have the same statement or settings.
   strategy: {type: Recreate}
-  # A worker with a mistake in its file ends within this time.
+  # A part that fails at its start makes the pod unready within this time.
   minReadySeconds: 10
   progressDeadlineSeconds: 3600
   selector:
     matchLabels: {app.kubernetes.io/name: {{ $name }}}
   template:
     metadata:
-      {{- include "pessoa.podMetadata" (list $ $name (dict "app.kubernetes.io/component" $worker.kind) (dict "checksum/file" (toJson $worker.files | sha256sum))) | nindent 6 }}
+      {{- include "pessoa.podMetadata" (list $ $name (dict "app.kubernetes.io/component" "pipeline") (dict "checksum/file" (toJson $worker.files | sha256sum))) | nindent 6 }}
     spec:
       {{- include "pessoa.pod" $ | nindent 6 }}
       automountServiceAccountToken: false
       containers:
-        - name: {{ $worker.kind }}
+        - name: pipeline
           {{- include "pessoa.container" $ | nindent 10 }}
           {{- include "pessoa.clientResources" $worker | nindent 10 }}
           args:
-            {{- if $isQuery }}
-            - sql
-            - --file=/etc/pessoa-worker/{{ $worker.file }}
-            - --state-dir=/tmp/state
-            {{- else }}
-            - connect
             - run
-            - /etc/pessoa-worker/{{ $worker.file }}
+            - /etc/pessoa-worker/pipeline.toml
+            - --state-dir=/tmp/state
             - --http-listen=[::]:18882
-            {{- end }}
             {{- if $worker.loginSecret }}
             - --client-settings=/etc/pessoa-login/settings
             {{- end }}
@@ -54,13 +47,11 @@ spec:
           {{- with $worker.envSecret }}
           envFrom: [{secretRef: {name: {{ quote . }}}}]
           {{- end }}
-          {{- if not $isQuery }}
           ports: [{name: http, containerPort: 18882}]
           readinessProbe:
             httpGet: {path: /readyz, port: http}
             periodSeconds: 5
             timeoutSeconds: 5
-          {{- end }}
           volumeMounts:
             {{- include "pessoa.clientMounts" (list $ $name $worker) | nindent 12 }}
             - {name: file, mountPath: /etc/pessoa-worker, readOnly: true}

@@ -56,9 +56,8 @@ public:
   explicit elasticsearch_sink(settings& given)
       : client_(given), name_(given.name()), index_pattern_(given.text("index")),
         topics_(given.texts("topics")), stops_(given.text("on_bad_record", "stop") == "stop"),
-        may_have_keys_(lower_case(given.text("key", "")) != "null" && !read_select_effects(given).drops_keys),
+        may_have_keys_(!read_select_effects(given).drops_keys),
         key_texts_(read_select_effects(given).key_texts), descriptions_(given) {
-    if (given.has("key") && may_have_keys_) key_texts_[""] = given.text("key");
     for (const auto& topic : topics_)
       if (!is_index_name(index_for(topic)) || index_pattern_ != lower_case(index_pattern_))
         given.refuse(
@@ -113,7 +112,7 @@ public:
     auto& topic = state_of(partition.topic);
     topic.partitions[partition.index].outcomes.clear();
     if (resumes_) topic.index.set_resumes();
-    PESSOA_CHECK(topic.index.prepare(partition.topic, false, events_.warnings));
+    PESSOA_CHECK(topic.index.prepare(partition.topic, false));
     return std::optional<int64_t>{};
   }
 
@@ -171,11 +170,10 @@ private:
     if (computed == key_texts_.end() || topic.partitions.size() <= 1) return {};
     PESSOA_TRY(const auto described, descriptions_.find(topic.name, false));
     const auto key = described.records ? described.records->key : std::nullopt;
-    std::vector<std::string> unique{"_key", "key"};
+    std::vector<std::string> unique{"_key"};
     if (key && key->size() == 1) {
       const auto& member = key->front().name;
-      unique.insert(unique.end(),
-                    {"_key." + member, joined("_key.\"", member, '"'), joined("key->>'", member, "'")});
+      unique.insert(unique.end(), {"_key." + member, joined("_key.\"", member, '"')});
     }
     if (std::ranges::contains(unique, computed->second)) return {};
     return blocked(
@@ -223,7 +221,7 @@ private:
     if (fresh.empty()) return rejections{};
     const bool has_keys =
         std::ranges::any_of(batch.records, [](const auto& record) { return record.key.has_value(); });
-    PESSOA_CHECK(index.prepare(batch.of.topic, has_keys, events_.warnings));
+    PESSOA_CHECK(index.prepare(batch.of.topic, has_keys));
     std::string body;
     rejections refused;
     for (const auto i : fresh)

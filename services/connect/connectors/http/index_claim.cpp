@@ -16,6 +16,7 @@ namespace {
 constexpr const char* claim_member = "pessoa";
 constexpr const char* sink_member = "pessoa_sink";
 constexpr const char* topics_member = "pessoa_topics";
+constexpr const char* partial_member = "pessoa_partial"; // only the user sets it
 constexpr const char* no_keys_remedy =
     R"(; if no record needs its key as an id, set select = "*, NULL AS _key")";
 
@@ -48,16 +49,17 @@ std::string index_claim::id_without_key(const sink_partition& of, int64_t offset
   return joined(of.topic.name, '-', topic_id == short_ids_for_ ? "" : topic_id + '-', of.index, '-', offset);
 }
 
-error index_claim::deleted() const {
-  return blocked("index " + name_ + " does not exist, but the sink has already passed records",
-                 "to index all records, stop the workers and run " + reset_command(connector_)
-                     + "; to go on without the earlier ones, create the index");
+error index_claim::lacks_records(const char* state) const {
+  return blocked(joined("index ", name_, ' ', state, ", but the sink has already passed records"),
+                 joined("to index all records, stop the workers and run ", reset_command(connector_),
+                        R"(; to go on without the earlier ones, give the index the mapping {"_meta":{")",
+                        partial_member, R"(":true}})"));
 }
 
 result<search_index> index_claim::find_or_create() {
   PESSOA_TRY(auto found, client_.find(name_));
   if (found) return std::move(*found);
-  if (resumes_) return deleted();
+  if (resumes_) return lacks_records("does not exist");
   PESSOA_CHECK(client_.create(name_));
   PESSOA_TRY(found, client_.find(name_));
   if (found) return std::move(*found);
@@ -65,8 +67,7 @@ result<search_index> index_claim::find_or_create() {
 }
 
 // Returns the _meta with the topic in it. A sink that resumes in an index without it was run by an earlier release.
-result<program::json> index_claim::register_topic(search_index& index, const client::topic_info& topic,
-                                                  notes& warnings) {
+result<program::json> index_claim::register_topic(search_index& index, const client::topic_info& topic) {
   auto short_ids = find_short_ids(index, topic.name);
   std::optional<bool> is_foreign;
   if (!short_ids && short_ids_for_ && (index.is_alias() || index.at("/settings/index/uuid") == uuid_))
@@ -85,10 +86,9 @@ result<program::json> index_claim::register_topic(search_index& index, const cli
           resumes_ || descends_from(topic, text_at(before, joined('/', claim_member, "/id")));
       short_ids = has_run && has_documents && !short_ids_for_ ? first_id_of(topic) : "";
       if (has_run || !before.contains(sink_member)) is_foreign = has_documents && !has_run && !is_claimed;
-      if (resumes_ && !is_claimed && (!has_documents || short_ids_for_))
-        warnings.push_back("index " + name_ + " is new, and lacks the records of topic " + topic.name
-                           + " that the sink has passed; to index all, stop the workers and run "
-                           + reset_command(connector_));
+      if (resumes_ && !is_claimed && (!has_documents || short_ids_for_)
+          && member_at(before, joined('/', partial_member)) != true)
+        return lacks_records("is new");
     }
   }
   auto meta = meta_of(index);
@@ -138,10 +138,10 @@ result<void> index_claim::check_keys(const search_index& index, const program::j
                  "partitions, choose a new one, and run pessoa connect reset");
 }
 
-result<void> index_claim::prepare(const client::topic_info& topic, bool has_keys, notes& warnings) {
+result<void> index_claim::prepare(const client::topic_info& topic, bool has_keys) {
   auto index = find_or_create();
   if (!index) return index.error();
-  PESSOA_TRY(auto meta, register_topic(*index, topic, warnings));
+  PESSOA_TRY(auto meta, register_topic(*index, topic));
   target_ = index->target;
   uuid_ = text_at(index->at("/settings/index"), "/uuid");
   has_pipeline_ = !index->pipelines().empty();
@@ -163,15 +163,12 @@ void index_claim::check(const client::topic_info& topic, bool may_have_keys, che
   auto found = client_.find(name_);
   if (!add_problem(report, found)) return;
   auto& index = *found;
-  if (!index && resumes_) add_problem(report, result<void>{deleted()});
+  if (!index && resumes_) add_problem(report, result<void>{lacks_records("does not exist")});
   if (!index && !resumes_) add_note(report, "index " + name_ + " does not exist, and will be created");
   if (!index) return;
   client_.check(*index, report);
   if (index->at("/settings/index/verified_before_close") == "true") return;
-  notes warnings;
-  const auto meta = register_topic(*index, topic, warnings);
-  for (const auto& warning : warnings)
-    add_note(report, warning);
+  const auto meta = register_topic(*index, topic);
   if (!add_problem(report, meta) || !add_problem(report, check_restore(*meta, topic)) || !may_have_keys)
     return;
   // A sink that has run without claiming the index has seen no key so far.

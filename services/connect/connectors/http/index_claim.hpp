@@ -14,7 +14,7 @@ public:
   // The sink has passed records of the topic, so the index must exist.
   void set_resumes() { resumes_ = true; }
   // Creates the index, and stores what it lacks.
-  result<void> prepare(const client::topic_info& topic, bool has_keys, notes& warnings);
+  result<void> prepare(const client::topic_info& topic, bool has_keys);
   // Adds what prepare() would refuse, and changes nothing. `may_have_keys`: false if records are known to have none.
   void check(const client::topic_info& topic, bool may_have_keys, check_report& report);
 
@@ -28,11 +28,11 @@ public:
 
 private:
   result<search_index> find_or_create();
-  result<program::json> register_topic(search_index& index, const client::topic_info& topic, notes& warnings);
+  result<program::json> register_topic(search_index& index, const client::topic_info& topic);
   [[nodiscard]] result<void> check_restore(const program::json& meta, const client::topic_info& topic) const;
   result<void> check_keys(const search_index& index, const program::json& meta,
                           const client::topic_info& topic);
-  [[nodiscard]] error deleted() const;
+  [[nodiscard]] error lacks_records(const char* state) const;
 
   search_client& client_;
   std::string name_, connector_;

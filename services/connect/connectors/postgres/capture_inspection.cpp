@@ -67,7 +67,7 @@ result<void> connect_for_replication(const capture_settings& of, capture_inspect
 
 bool keeps_captured_rows(settings& given) {
   const auto effects = read_select_effects(given);
-  return !given.has("value") && !given.has("key") && !effects.changes_values && !effects.changes_keys;
+  return !effects.changes_values && !effects.changes_keys;
 }
 
 } // namespace
@@ -79,8 +79,7 @@ capture_settings::capture_settings(settings& given)
       on_truncate(read_truncate_policy(given)) {
   const auto encoded = read_encoded_parts(given);
   forms = {encoded.keys, encoded.values};
-  keeps_keys = !encoded.keys && !given.has("key");
-  keeps_values = !given.has("value");
+  keeps_keys = !encoded.keys;
 }
 
 result<capture_inspection> inspect_capture(const capture_settings& of,

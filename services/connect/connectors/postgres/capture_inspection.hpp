@@ -16,8 +16,7 @@ struct capture_settings {
   capture_scope scope;
   truncate_policy on_truncate;
   schema_forms forms;
-  // No SQLite expression changes that part of the records, and no schema the keys.
-  bool keeps_keys = true, keeps_values = true;
+  bool keeps_keys = true; // no schema encodes them
 };
 
 struct capture_inspection {

@@ -93,19 +93,16 @@ public:
                                                           source_.empty() && !rules_.allows_rounding,
                                                           given.flag("partial_updates"),
                                                           selected_.changes_values || selected_.changes_keys},
-        has_select_(given.has("select")), keeps_keys_(!selected_.changes_keys && !given.has("key")) {
-    if (source_.empty() && !selected_.changes_values && !given.has("value")) descriptions_.emplace(given);
+        has_select_(given.has("select")), keeps_keys_(!selected_.changes_keys) {
+    if (source_.empty() && !selected_.changes_values) descriptions_.emplace(given);
     if (rules_.creates && source_.empty() && !descriptions_)
-      given.refuse("create",
-                   "needs the records as their topic describes them, so value must be left out, and select "
-                   "can only have * and WHERE; reshape the records in a continuous query, or create the "
-                   "table yourself");
+      given.refuse("create", "needs the records as their topic describes them, so select can only have * and "
+                             "WHERE; reshape the records in a continuous query, or create the "
+                             "table yourself");
     if (given.has("source") && !is_connector_name(source_))
       given.refuse("source", "must be the NAME of a [source.NAME]");
     if (given.has("source") && row_rules_.updates_partially)
       given.refuse("partial_updates", "cannot be combined with source, whose records are whole rows");
-    if (given.has("source") && given.has("value"))
-      given.refuse("value", "cannot be combined with source, which describes the unchanged records");
     if (given.has("source") && selected_.changes_values)
       given.refuse("select",
                    "can only have * and WHERE beside source, which describes the unchanged records; "

@@ -160,9 +160,8 @@ public:
     topic_descriptions out;
     for (auto& table : tables())
       if (is_capturing_ && std::exchange(table.is_undescribed, false))
-        out[table.topic] = {
-            of_.keeps_values ? types::encode_description(describe_records(table, of_.keeps_keys)) : "",
-            !of_.forms.values};
+        out[table.topic] = {types::encode_description(describe_records(table, of_.keeps_keys)),
+                            !of_.forms.values};
     return out;
   }
 
