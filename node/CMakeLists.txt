@@ -34,6 +34,7 @@ pessoa_library(pessoa_node_io
   SOURCES
     kafka/kafka_frame_reader.cpp
     metrics/node_metrics.cpp
+    metrics/request_times.cpp
     rpc/rpc_abort.cpp
     rpc/rpc_connection.cpp
     rpc/zero_copy_network.cpp
@@ -53,6 +54,7 @@ pessoa_library(pessoa_node_rpc
   SOURCES
     rpc/access_calls.cpp
     rpc/actors.cpp
+    rpc/call_timer.cpp
     rpc/key_calls.cpp
     rpc/key_samples.cpp
     rpc/admin.cpp

@@ -1,5 +1,6 @@
 #include "node/log_stderr.hpp"
 
+#include "schema/base/json_string.hpp"
 #include "schema/base/printable.hpp"
 
 #include <spdlog/logger.h>
@@ -40,11 +41,27 @@ spdlog::level::level_enum parse_level(std::string_view text) {
   return spdlog::level::info;
 }
 
+void set_format(spdlog::logger& printer, bool as_json) {
+  if (as_json)
+    printer.set_pattern(R"({"time":"%Y-%m-%dT%H:%M:%S.%eZ","level":"%l",%v})",
+                        spdlog::pattern_time_type::utc);
+  else
+    printer.set_pattern("%Y-%m-%dT%H:%M:%S.%e%z %l %v");
+}
+
+std::string json_members(std::string_view component, std::string_view text) {
+  std::string out = R"("part":)";
+  append_json_string(out, component);
+  out += R"(,"message":)";
+  append_json_string(out, printable_message(text));
+  return out;
+}
+
 class stderr_log final : public log_sink {
 public:
-  explicit stderr_log(std::string_view level)
-      : printer_("pessoa", std::make_shared<spdlog::sinks::stderr_sink_st>()) {
-    printer_.set_pattern("%Y-%m-%dT%H:%M:%S.%e%z %l %v");
+  stderr_log(std::string_view level, bool as_json)
+      : as_json_(as_json), printer_("pessoa", std::make_shared<spdlog::sinks::stderr_sink_st>()) {
+    set_format(printer_, as_json);
     printer_.set_level(parse_level(level));
     printer_.flush_on(spdlog::level::info);
     thread_ = std::thread{[this] { print(); }};
@@ -61,7 +78,7 @@ public:
   void write(log_level level, std::string_view component, std::string_view text) override {
     auto as = to_spdlog(level);
     if (!printer_.should_log(as)) return;
-    line next{spdlog::log_clock::now(), as, std::string{component} + ": " + printable(text)};
+    line next{spdlog::log_clock::now(), as, format(component, text)};
     {
       std::lock_guard lock{mutex_};
       if (!make_room(as)) return;
@@ -76,6 +93,11 @@ private:
     spdlog::level::level_enum level;
     std::string text;
   };
+
+  // All of a line but its time and level.
+  [[nodiscard]] std::string format(std::string_view component, std::string_view text) const {
+    return as_json_ ? json_members(component, text) : std::string{component} + ": " + printable(text);
+  }
 
   // Clients can cause many lines, so an error is never dropped for a lower level. Requires: mutex_ held.
   bool make_room(spdlog::level::level_enum wanted) {
@@ -100,12 +122,15 @@ private:
         lines.swap(waiting_);
         dropped = std::exchange(dropped_, 0);
       }
-      if (dropped > 0) printer_.warn("log: {} lines were dropped, because stderr was blocked", dropped);
+      if (dropped > 0)
+        printer_.warn(
+            "{}", format("log", std::to_string(dropped) + " lines were dropped, because stderr was blocked"));
       for (auto& l : lines)
         printer_.log(l.at, spdlog::source_loc{}, l.level, spdlog::string_view_t{l.text});
     }
   }
 
+  const bool as_json_;
   spdlog::logger printer_; // any thread may ask for its level, the rest is the writer thread's
   std::mutex mutex_;
   std::condition_variable wake_;
@@ -117,8 +142,15 @@ private:
 
 } // namespace
 
-std::unique_ptr<log_sink> make_stderr_log(std::string_view level) {
-  return std::make_unique<stderr_log>(level);
+std::unique_ptr<log_sink> make_stderr_log(std::string_view level, bool as_json) {
+  return std::make_unique<stderr_log>(level, as_json);
+}
+
+void print_last_words(const std::string& text, bool as_json) {
+  if (!as_json) return print_to_stderr("pessoa start: " + text);
+  spdlog::logger printer{"pessoa", std::make_shared<spdlog::sinks::stderr_sink_st>()};
+  set_format(printer, as_json);
+  printer.error("{}", json_members("node", text));
 }
 
 } // namespace pessoa::node

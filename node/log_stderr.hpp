@@ -10,6 +10,9 @@
 namespace pessoa::node {
 
 // `level`: error, warning, info or debug; anything else is info.
-std::unique_ptr<log_sink> make_stderr_log(std::string_view level);
+std::unique_ptr<log_sink> make_stderr_log(std::string_view level, bool as_json);
+
+// Why the process ends. It is written at once, because the log's thread may not get to it.
+void print_last_words(const std::string& text, bool as_json);
 
 } // namespace pessoa::node

@@ -88,12 +88,12 @@ std::string ownership_hint(const std::string& data) {
       "the mount");
 }
 
-ec fail(const error& why, const std::string& data) {
+ec fail(const error& why, const node_settings& settings) {
   // Here a wrong argument is a setting, or a file that one names.
   auto text = why.code == ec::invalid_argument ? why.message + "\n  try: pessoa start --help" : explain(why);
-  if (const auto hint = why.code == ec::storage_failed ? ownership_hint(data) : ""; !hint.empty())
+  if (const auto hint = why.code == ec::storage_failed ? ownership_hint(settings.data) : ""; !hint.empty())
     text = why.message + "\n  try: " + hint;
-  print_to_stderr("pessoa start: " + text);
+  print_last_words(text, settings.logs_json);
   if (why.code == ec::address_in_use && std::getenv(supervised_variable) != nullptr)
     (void)std::fputs(address_in_use_line, stderr);
   // `systemctl status` leaves out the log while systemd waits to start the node again.
@@ -118,7 +118,7 @@ ec run_node(const node_settings& settings) {
   keep_standard_streams();
   auto descriptors = raise_descriptor_limit();
   auto stop_signals = block_stop_signals();
-  auto log = make_stderr_log(settings.log_level);
+  auto log = make_stderr_log(settings.log_level, settings.logs_json);
   if (descriptors_for_connections(descriptors) < settings.connections_max)
     log->warn("node",
               "the system allows " + std::to_string(descriptors)
@@ -129,7 +129,7 @@ ec run_node(const node_settings& settings) {
   auto net = make_system_network();
 
   auto security = secure_node(settings, *disk, *log);
-  if (!security) return fail(security.error(), settings.data);
+  if (!security) return fail(security.error(), settings);
 
   node_seams seams;
   seams.security = *security;
@@ -152,15 +152,13 @@ ec run_node(const node_settings& settings) {
     return store;
   };
   seams.direct_delivery = true;
-  seams.fatal = [](const std::string& what) {
-    // Not through the log, whose thread may not write it before the process ends.
-    print_to_stderr("pessoa start: " + what
-                    + "; the process exits and recovers from disk when it is started again");
+  seams.fatal = [as_json = settings.logs_json](const std::string& what) {
+    print_last_words(what + "; the process exits and recovers from disk when it is started again", as_json);
     std::fflush(stderr);
     std::abort();
   };
-  seams.halt = [](const error& why) {
-    print_to_stderr("pessoa start: " + why.message);
+  seams.halt = [as_json = settings.logs_json](const error& why) {
+    print_last_words(why.message, as_json);
     tell_service_manager(("STATUS=" + why.message).c_str());
     std::fflush(stderr);
     std::_Exit(1);
@@ -172,11 +170,11 @@ ec run_node(const node_settings& settings) {
   // That attempt has found the removal in the metadata log, marked the directory, and stopped the security services.
   if (!node && node.error().code == ec::node_removed && settings.rejoin) {
     security = secure_node(settings, *disk, *log);
-    if (!security) return fail(security.error(), settings.data);
+    if (!security) return fail(security.error(), settings);
     seams.security = *security;
     node = running_node::start(settings, seams, on_ready);
   }
-  if (!node) return fail(node.error(), settings.data);
+  if (!node) return fail(node.error(), settings);
   // Only now is it known to be a data directory.
   if (const auto trouble = restrict_to_owner(settings.data))
     log->warn("security", "other users may be able to read " + settings.data + ": " + trouble.message());
@@ -202,10 +200,10 @@ ec run_node(const node_settings& settings) {
   (*node)->stop([&stopped](result<void> r) { stopped.set_value(std::move(r)); });
   auto end = stopped.get_future().get();
   node->reset();
-  if (up && !up->ok()) return fail(up->error(), settings.data);
+  if (up && !up->ok()) return fail(up->error(), settings);
   // Stopping during recovery is not a failure: the next start recovers again.
   if (!end && !ready) log->info("node", "the next start recovers again: " + to_string(end.error()));
-  if (!end && ready) return fail(end.error(), settings.data);
+  if (!end && ready) return fail(end.error(), settings);
   log->info("node", "stopped");
   return ec::none;
 }

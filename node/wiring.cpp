@@ -670,6 +670,7 @@ void running_node::serve_http() {
     keep(kafka_listener_metrics(metrics_, std::move(listeners)));
     keep(counter_metrics(metrics_, kafka_counters_));
   }
+  keep(request_times_->publish(metrics_));
   keep(counter_metrics(metrics_, counters_));
   keep(recovery_metrics(metrics_, recovery_));
   keep(storage_metrics(metrics_, env_));

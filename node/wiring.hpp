@@ -11,6 +11,7 @@
 #include "actors/routing.hpp"
 #include "kafka/server.hpp"
 #include "node/metrics/node_metrics.hpp"
+#include "node/metrics/request_times.hpp"
 #include "node/metrics/storage_metrics.hpp"
 #include "node/security/node_security.hpp"
 #include "node/services.hpp"
@@ -206,6 +207,7 @@ private:
   actors::routing_table routes_;
   actors::actor_counters counters_;
   kafka::counters kafka_counters_;
+  std::shared_ptr<request_times> request_times_ = std::make_shared<request_times>();
   std::shared_ptr<kafka::fetch_session_pool> fetch_sessions_ = std::make_shared<kafka::fetch_session_pool>();
   actors::environment env_;
   std::shared_ptr<byte_budget> budget_, replies_; // of requests, of what is read for consumers

@@ -66,6 +66,7 @@ void running_node::serve_kafka(kafka_endpoint& endpoint, const kafka_listener_bu
   options.security.allows_anonymous = protocol == plaintext || protocol == ssl;
   options.connections = {settings_.connections_max, settings_.connections_per_address_max};
   options.connection.slow_reader_deadline = settings_.slow_reader_deadline;
+  options.connection.times = request_times_;
   options.connection.idle_deadline = settings_.idle_deadline;
   options.connection.rpc_hint = "pessoa speaks to " + std::to_string(rpc_.front().listener->port());
   options.connection.peer_refusal = wrong_port_refusal("the port for Kafka's clients", peer_address_);

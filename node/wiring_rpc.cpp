@@ -60,7 +60,7 @@ void running_node::serve_rpc(rpc_endpoint& endpoint) {
       if (services_.env != nullptr) services_.env->reads->post(std::move(work));
     };
     return make_bootstrap(std::make_shared<rpc_caller>(
-        rpc_node{services_.cluster, services_.version, services_.elsewhere, post, name},
+        rpc_node{services_.cluster, services_.version, services_.elsewhere, post, name, request_times_},
         std::move(connection), std::move(to)));
   };
   endpoint.listener = rpc_listener::start(std::move(endpoint.socket), loops_, budget_, std::move(factory),

@@ -1,5 +1,6 @@
 #include "node/kafka/kafka_connection.hpp"
 
+#include "kafka/messages/api_key.hpp"
 #include "node/rpc/rpc_abort.hpp"
 #include "node/stream/linger.hpp"
 #include "schema/base/assert.hpp"
@@ -14,6 +15,25 @@ constexpr size_t first_bytes = 32u << 20; // of each kind, before the first answ
 constexpr size_t write_pieces_max = 64;
 
 kj::Duration to_kj(duration d) { return d.count() * kj::NANOSECONDS; }
+
+timed_request timed_as(int16_t key) {
+  using enum kafka::api_key;
+  switch (static_cast<kafka::api_key>(key)) {
+  case produce:
+    return timed_request::produce;
+  case fetch:
+  case share_fetch:
+    return timed_request::fetch;
+  case offset_commit:
+  case txn_offset_commit:
+  case share_acknowledge:
+    return timed_request::commit_offsets;
+  case end_txn:
+    return timed_request::end_transaction;
+  default:
+    return timed_request::other;
+  }
+}
 
 kafka_request_budgets for_connection(const kafka_listener_budgets& all,
                                      const kafka_connection_options& options) {
@@ -67,7 +87,10 @@ kj::Promise<void> kafka_connection::read_on() {
     if (leaving_ || ended_) return kj::READY_NOW;
     if (muted() || !has_room()) return when_allowed().then([this] { return read_on(); });
     // Before it takes memory, which others would lack for as long as a rebalance lasts.
-    if (const auto key = frames_.next_api_key()) next_kind_ = service_.kind_of(*caller_, *key);
+    if (const auto key = frames_.next_api_key()) {
+      next_kind_ = service_.kind_of(*caller_, *key);
+      next_timed_as_ = timed_as(*key);
+    }
     if (!may_go_on())
       return when_allowed().then([this] {
         frames_.restart_deadlines();
@@ -109,6 +132,8 @@ bool kafka_connection::serve(kafka_frame frame) {
   kafka::request_frame request{std::move(frame.data), frame.size,
                                std::make_shared<byte_budget::ticket>(std::move(frame.ticket))};
   auto& t = *turns_.emplace_back(std::make_shared<turn>(this, *std::exchange(next_kind_, std::nullopt)));
+  t.timed_as = next_timed_as_;
+  t.read_at = caller_->to->time().now();
   order_.begin(t.kind);
   traffic_.unanswered.fetch_add(1, std::memory_order_relaxed);
   if (service_.serve_directly(caller_, request, turns_.back())) {
@@ -144,6 +169,7 @@ void kafka_connection::answered(turn& of, kafka::answer answer) {
     unsent_->bytes.fetch_add(answer.message->size, std::memory_order_relaxed);
   }
   of.answer = std::move(answer);
+  options_.times->add(of.timed_as, caller_->to->time().now() - of.read_at);
   order_.end(of.kind);
   wake_reader();
 }

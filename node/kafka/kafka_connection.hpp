@@ -17,6 +17,7 @@
 #include "kafka/request_order.hpp"
 #include "kafka/service.hpp"
 #include "node/kafka/kafka_frame_reader.hpp"
+#include "node/metrics/request_times.hpp"
 #include "node/stream/stream_listener.hpp"
 
 #include <atomic>
@@ -44,6 +45,7 @@ struct kafka_connection_options {
   // For clients on the wrong port: "pessoa speaks to 18880", "HTTP is served on 127.0.0.1:18882".
   std::string rpc_hint, http_hint;
   std::string peer_refusal; // the bytes for a node that takes this for the peer port
+  std::shared_ptr<request_times> times = std::make_shared<request_times>();
 };
 
 // Bytes of answers that wait for their peers, over all connections.
@@ -87,6 +89,8 @@ private:
 
     kafka_connection* of; // null: the connection has let go of it
     const kafka::request_kind kind;
+    timed_request timed_as = timed_request::other;
+    instant read_at;
     std::optional<kafka::answer> answer;
     uint64_t end = 0;                    // in bytes queued, once lined up
     kj::Promise<void> serving = nullptr; // when it is served by a promise
@@ -138,6 +142,7 @@ private:
 
   kafka::request_order order_;
   std::optional<kafka::request_kind> next_kind_; // of the request that is being read
+  timed_request next_timed_as_ = timed_request::other;
 
   // Answers come in any order and are lined up, in order, as pieces; counts are of bytes since the beginning.
   std::deque<std::shared_ptr<turn>> turns_; // the first of them lined up

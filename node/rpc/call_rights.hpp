@@ -1,6 +1,7 @@
 // The rights that each RPC call needs. They are checked at the node that the client has reached, before a call runs or is forwarded.
 #pragma once
 
+#include "node/rpc/call_timer.hpp"
 #include "node/rpc/caller.hpp"
 #include "schema/wire/cancellation.hpp"
 
@@ -28,7 +29,11 @@ public:
     if (!guarded_.to.who().is_unrestricted() && interface == capnp::typeId<Interface>()
         && !admit_call(guarded_, capnp::Schema::from<Interface>(), method, guarded_group_, call))
       return {kj::READY_NOW, false};
-    return cancellable_server<Interface>::dispatchCall(interface, method, call);
+    static const auto timed_as = timed_methods(capnp::Schema::from<Interface>());
+    call_timer timer{guarded_, method < timed_as.size() ? timed_as[method] : timed_request::other};
+    auto dispatched = cancellable_server<Interface>::dispatchCall(interface, method, call);
+    dispatched.promise = dispatched.promise.attach(std::move(timer));
+    return dispatched;
   }
 
 private:

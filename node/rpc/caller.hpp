@@ -3,6 +3,7 @@
 #pragma once
 
 #include "api/front.hpp"
+#include "node/metrics/request_times.hpp"
 #include "node/rpc/listener_address.hpp"
 #include "node/rpc/produce_queue.hpp"
 #include "node/rpc/remote_nodes.hpp"
@@ -20,6 +21,7 @@ struct rpc_node {
   std::shared_ptr<elsewhere_by_loop> elsewhere;
   std::function<void(std::function<void()>)> post_to_storage_thread; // drops the work while the node stops
   std::string listener = {}; // the name of the one that the client reached; empty: the default one
+  std::shared_ptr<request_times> times = std::make_shared<request_times>();
 };
 
 // Answers that may wait in one connection before further fetches are refused.

@@ -179,6 +179,11 @@ result<void> set_log_level(node_settings& s, std::string_view text) {
   }
   return error{ec::invalid_argument, "not one of error, warning, info, debug"};
 }
+result<void> set_log_format(node_settings& s, std::string_view text) {
+  if (text != "text" && text != "json") return error{ec::invalid_argument, "not text or json"};
+  s.logs_json = text == "json";
+  return {};
+}
 
 using s = node_settings;
 
@@ -273,6 +278,9 @@ const std::vector<row>& rows() {
        set_duration<&s::round_trip, 0, 250>},
       {{"log-level", "word", "error, warning, info, debug", "info", "How much is logged to stderr."},
        set_log_level},
+      {{"log-format", "word", "text, json", "text",
+        "With json, each line of the log is an object with time, level, part and message."},
+       set_log_format},
       {{"auto-create", "switch", "", "off", "Whether writing to an unknown topic creates it.", "off", "on"},
        set_switch<&s::auto_create>},
       {{"default-partitions", "count", "1 to 10000", "1", "Partitions of a new topic, if none are given.",

@@ -53,9 +53,10 @@ struct node_settings {
   std::string kafka_api_max; // as kafka::advertised_apis::limited() reads it, and has read it
   std::optional<host_port> http_listen = host_port{"127.0.0.1", 18882}; // nullopt: off
   std::string rack;
-  std::string leader_rack;           // the default of the topics' leader.rack
-  duration round_trip{0};            // the longest between two sites
-  std::string log_level = "info";    // error, warning, info, debug
+  std::string leader_rack;        // the default of the topics' leader.rack
+  duration round_trip{0};         // the longest between two sites
+  std::string log_level = "info"; // error, warning, info, debug
+  bool logs_json = false;
   bool auto_create = false;          // topics come into being when first written to
   uint32_t default_partitions = 1;   // of a topic that is created without a number
   int64_t default_retention_ms = -1; // of a topic that is created without retention.ms; -1: none

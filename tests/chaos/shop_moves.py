@@ -5,8 +5,8 @@ import json
 
 from cluster import Cluster, Trouble, loopback_places
 from disks import expect
-from pipeline import CAPTURED, QUERIES, RESULTS
 from programs import Failure
+from shop_parts import CAPTURED, QUERIES, RESULTS
 from shop_world import Shop, site_of
 from users import create_user, login_file
 
@@ -81,7 +81,7 @@ def compute_again(shop: Shop) -> None:
     shop.database.sql("reporting", "TRUNCATE customers, orders, payments, sales, revenue, takings, unpaid")
     for topic in (*CAPTURED, *RESULTS):
         site.run("topic", "delete", topic, "--yes")
-    pipeline.create_topics(CAPTURED | RESULTS)
+    pipeline.create_topics(CAPTURED + RESULTS)
     site.run("schema", "require", "sales")
     site.run("queue", "create", "mailer", "--from", "mails")
     pipeline.connect("run", "capture", "-e")

@@ -14,16 +14,14 @@ from clusters import HASTE, Site
 from disks import expect
 from growth import Samples
 from mixed_world import World
-from pipeline import Pipeline
 from postgres import Postgres
 from programs import Service
+from shop_parts import SeparateParts
 
 NODE_FLAGS = ("--offsets-partitions", "3", "--coordinator-log-records", "1000", "--replica-lag-max", "3s", "--workers", "2")
-# With the defaults, the cache of the objects' headers, the metadata log and the write buffers of the queries' state would take more
-# than the hour to reach their bounds.
+# With the defaults, the cache of the objects' headers and the metadata log would take more than the hour to reach their bounds.
 SMALL_CACHE = ("--bucket-memory", "16MiB")
 SHORT_METADATA_LOG = ("--metadata-snapshot-interval", "256KiB")
-SMALL_STATE_BUFFERS = ("--memory", "4MiB")  # also limits a restarted query's table of customers: enough for 90 minutes
 ORDER_SECONDS = 0.25
 
 
@@ -68,7 +66,7 @@ class Shop(World):
     def move_to(self, cluster: Cluster) -> None:
         """Starts no worker."""
         self.cluster, self.nodes = cluster, cluster.nodes
-        self.pipeline = Pipeline(site_of(cluster), self.database, self.root / "outbox", self.cleanup, SMALL_STATE_BUFFERS)
+        self.pipeline = SeparateParts(site_of(cluster), self.database, self.root / "outbox", self.cleanup)
 
     def say(self, text: str) -> None:
         print(f"chaos: {time.monotonic() - self.began:6.1f} s: {text}", flush=True)

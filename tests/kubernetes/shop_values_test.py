@@ -1,4 +1,4 @@
-"""The topics, schema, connectors and queries of examples/shop, the console and the registry, all from the chart's values."""
+"""The file of examples/shop, the console and the registry, all from the chart's values."""
 import contextlib
 import json
 import re
@@ -6,7 +6,7 @@ import signal
 
 from checker import compare, rows_of
 from helm_release import NAME, NEXT_IMAGE, ReleaseTest, must, query, wait_until
-from pipeline import CAPTURED, HERE, QUERIES, RESULTS
+from pipeline import HERE
 from postgres import Postgres
 from programs import Failure
 from testbed.layout import GATEWAY, POD_NETWORK
@@ -15,39 +15,27 @@ from users import RIGHTS
 TABLES = ["customers", "orders", "payments", "sales", "revenue", "takings", "unpaid"]
 
 
-def file_to_apply():
-    lines = ['name = "shop"', "[schemas.sales-value]", 'file = "sale.avsc"', "required = true"]
-    for topic, settings in (CAPTURED | RESULTS).items():
-        lines += [f'[topics."{topic}"]', "partitions = 2", f'config = {{"cleanup.policy" = "{settings.get("cleanup.policy", "delete")}"}}']
-    return "\n".join(lines)
-
-
 class Shop(ReleaseTest):
     def test_shop_runs_from_the_values_alone(self):
         self.start_database()
-        pipelines = {}
-        for name in ("capture", "reporting"):
-            self.create_secret(name, DATABASE_PASSWORD=self.database.passwords[name])
-            config = (HERE / f"{name}.toml").read_text().replace("127.0.0.1:$port", f"{GATEWAY}:{self.database.port}")
-            config = re.sub(r'(?m)^(url = ".*)"$', r'\1?sslmode=disable"', config)
-            pipelines[name] = {"file": config, "envSecret": name}
-        for name, flags in QUERIES.items():
-            settings = "".join(f"{key} = {json.dumps(value or True)}\n" for key, _, value in (flag[2:].partition("=") for flag in flags))
-            pipelines[name] = {"file": f'[query.{name}]\nfile = "query.sql"\n{settings}',
-                               "files": {"query.sql": (HERE / "queries" / f"{name}.sql").read_text()}}
-        self.upgrade(apply={"file": file_to_apply(), "files": {"sale.avsc": (HERE / "sale.avsc").read_text()}}, pipelines=pipelines)
+        self.create_secret("databases", **{f"{role.upper()}_PASSWORD": text for role, text in self.database.passwords.items()})
+        file = (HERE / "shop.toml").read_text().replace("127.0.0.1:$port", f"{GATEWAY}:{self.database.port}")
+        file = re.sub(r'(?m)^(url = ".*)"$', r'\1?sslmode=disable"', file).replace(' "local.retention.ms" = "1s",', "")  # no bucket
+        shop = {"file": file, "files": {"sale.avsc": (HERE / "sale.avsc").read_text()}}
+        pipelines = {"shop": shop | {"envSecret": "databases"}}
+        self.upgrade(apply=shop, pipelines=pipelines)
         self.database.trade(300)
         wait_until(self.first_difference)
 
         wrong = pipelines | {"wrong": query("INSERT INTO wrong SELEC 1")}
         self.assertRegex(self.failing_upgrade(pipelines=wrong), f"(?s)syntax error at or near.*{NAME}-pipeline-wrong")
 
-        self.create_secret("unpaid", settings=self.in_node("pessoa", "user", "create", "unpaid"))
-        for operation, resource, name in RIGHTS["unpaid"]:
-            self.pessoa("acl", "add", "unpaid", operation, f"--{resource}", name)
-        pipelines["unpaid"]["loginSecret"] = "unpaid"
+        self.create_secret("shop", settings=self.in_node("pessoa", "user", "create", "shop"))
+        for operation, resource, name in RIGHTS["pipeline"]:
+            self.pessoa("acl", "add", "shop", operation, f"--{resource}", name)
+        pipelines["shop"]["loginSecret"] = "shop"
         self.upgrade(image=NEXT_IMAGE, pipelines=pipelines)
-        self.assertNotIn(f"chart.{NAME}-pipeline-unpaid", self.pessoa("user", "list"))
+        self.assertNotIn(f"chart.{NAME}-pipeline-shop", self.pessoa("user", "list"))
         self.database.trade(100)
         wait_until(self.first_difference)
 

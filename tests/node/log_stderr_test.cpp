@@ -14,7 +14,7 @@ TEST_CASE("log: lines that nobody reads in time are dropped and counted, errors 
   int before = ::dup(STDERR_FILENO);
   REQUIRE(::dup2(ends[1], STDERR_FILENO) >= 0);
   ::close(ends[1]);
-  auto log = node::make_stderr_log("info");
+  auto log = node::make_stderr_log("info", false);
   constexpr int lines = 30'000, errors = 3;
   for (int i = 0; i < lines; ++i) {
     if (i % (lines / errors) == lines / errors / 2) log->fail("disk", "has lost data");

@@ -1,4 +1,5 @@
 """Hints name commands that exist and remedies that help, and settings are taken as people spell them."""
+import json
 import os
 import re
 import subprocess
@@ -147,6 +148,19 @@ class Remedies(World):
         self.assertTrue(word.isprintable(), word)
         printed = subprocess.run(["bash", "-c", f"printf %s {word}"], capture_output=True, check=True).stdout
         self.assertIn(b"SELECT 'x\ty\\'", printed)
+
+    def test_a_node_logs_json_also_when_it_cannot_start(self):
+        data = self.path('a "b"')
+        node = self.start(data, "--log-format", "json")
+        second = self.run_command("start", "--data", data, "--log-format", "json", "--listen", "127.0.0.1:0", "--kafka-listen", "off",
+                                  "--http-listen", "off", "--peer-listen", "127.0.0.1:0")
+        self.assertEqual(node.end(), 0)
+        lines = [json.loads(line) for line in (node.errors() + second.err.decode()).splitlines()]
+        self.assertEqual({tuple(line) for line in lines}, {("time", "level", "part", "message")})
+        self.assertRegex(lines[0]["time"], r"^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z$")
+        self.assertIn(("info", "node", "stopped"), [(line["level"], line["part"], line["message"]) for line in lines])
+        self.assertEqual((second.status, lines[-1]["level"]), (1, "error"))
+        self.assertIn(data, lines[-1]["message"])
 
     def test_usual_spellings_are_accepted(self):
         for level in "INFO", "warn":

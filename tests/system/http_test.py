@@ -2,6 +2,8 @@
 import json
 import os
 import re
+import socket
+import struct
 import subprocess
 import time
 import unittest
@@ -35,6 +37,27 @@ class Http(World):
         node = self.start()
         for name in ("livez", "readyz", "metrics"):
             self.assertNotIn("pessoa_bucket", self.page(node, name))
+
+    def test_requests_of_both_protocols_are_timed_by_their_kind(self):
+        node = self.start()
+        self.ok("topic", "create", "orders", "-c", "index.keys=true")
+
+        def figure(series):
+            return float(re.search(rf"^pessoa_request_seconds_{re.escape(series)} (.*)$", self.page(node, "metrics"), re.M)[1])
+
+        self.assertEqual(figure('count{request="produce"}'), 0)
+        self.ok("produce", "orders", "-k", "a", stdin=b"1\n")
+        self.ok("get", "orders", "a")
+        self.assertEqual((figure('count{request="produce"}'), figure('count{request="lookup"}')), (1, 1))
+        self.assertGreater(figure('sum{request="produce"}'), 0)
+        # Kafka's Fetch, version 4: it waits 300 ms for a record at offset 1.
+        fetch = struct.pack(">hhih iiiib ih6s iiqi", 1, 4, 7, -1, -1, 300, 1, 1000, 0, 1, 6, b"orders", 1, 0, 1, 1000)
+        host, port = node.kafka.rsplit(":", 1)
+        with socket.create_connection((host, int(port)), timeout=PATIENCE) as client:
+            client.sendall(struct.pack(">i", len(fetch)) + fetch)
+            self.assertTrue(client.recv(4))
+        self.assertEqual((figure('bucket{request="fetch",le="0.25"}'), figure('count{request="fetch"}')), (0, 1))
+        self.assertGreater(figure('sum{request="fetch"}'), 0.25)
 
     def test_the_manual_lists_every_metric(self):
         source = self.start(self.path("source"))

@@ -345,6 +345,12 @@ client::result<std::string> choose_name(const client::cluster& cluster, const st
   const auto usual = "sql-" + target, within_prefix = target + ".query";
   const auto earlier = find_earlier_runs(cluster, usual, term);
   if (earlier && !earlier->stages.empty()) return usual;
+  // Asking for a topic by name would leave a denial in the audit log of a user who has only the usual rights.
+  if (earlier) {
+    PESSOA_TRY(const auto visible, cluster.topics());
+    if (!std::ranges::contains(visible, streams::topology_topic(within_prefix), &client::topic_info::name))
+      return usual;
+  }
   const auto other = find_earlier_runs(cluster, within_prefix, term);
   if (other && !other->stages.empty()) return within_prefix;
   if (earlier || earlier.error().code != ec::topic_denied || !other) return usual;
