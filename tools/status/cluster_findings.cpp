@@ -44,6 +44,78 @@ std::vector<std::string> reasons_in(const client::cluster_info& info) {
   return out;
 }
 
+// Nodes send a remedy with only some of their messages. Each row has a part of such a message, and the first that matches holds.
+// docs/reference/failure-behaviour.md has the long form.
+std::string_view remedy_for_health(std::string_view message) {
+  static constexpr std::pair<std::string_view, std::string_view> remedies[]{
+      {"'pessoa cluster acknowledge'",
+       "check the data, write what is missing again, and then run 'pessoa cluster acknowledge'"},
+      {"more losses", "check the data, and then run 'pessoa cluster acknowledge'"},
+      {"has another history",
+       "stop the other nodes and run 'pessoa recover' on it, or replace it with an empty directory"},
+      {"has not been read yet", "wait: the node is starting"},
+      {"no node leads the metadata log",
+       "start a majority of the voters; if they are lost, run 'pessoa recover'"},
+      {"has no controller", "start a majority of the voters, and check the network between them"},
+      {"votes on the metadata", "wait: the cluster is adding voters"},
+      {"or cut off from", "start that node if it is down; otherwise check the network between the two"},
+      {" is down",
+       "start it again; if it is lost, join a new node and run 'pessoa node remove' for the lost one"},
+      {" is fenced", "it runs, so check its disk, and the network between it and the controller"},
+      {" does not answer",
+       "start the node if it is down; otherwise check its load, and the network between you and it"},
+      {"lacks this listener", "restart the node with the same name in --listeners as the others"},
+      {" cannot reach ", "check the network between the two nodes"},
+      {" cannot be reached", "start that node if it is down; otherwise check the network between the nodes"},
+      {"no leader yet", "wait while the log is opened; if that lasts, the node's log says why"},
+      {"no replica is known",
+       "start a node that has a replica, or accept a loss with 'pessoa topic elect --unclean'"},
+      {"no leader",
+       "start the nodes that it names; if they are lost, accept a loss with 'pessoa topic elect --unclean'"},
+      {"without leader", "start the nodes that are down"},
+      {"under-replicated", "start the nodes that are down; if all run, wait for the replicas to catch up"},
+      {"still being copied", "wait, and stop no node of these partitions meanwhile"},
+      {" is full", "free space on that disk, or delete records or topics"},
+      {" is drained", "when its maintenance is over, run 'pessoa node undrain' for it"},
+      {" is being removed", "wait until its replicas have moved"},
+      {"being restored", "let 'pessoa restore' finish, or run it again if it has ended"},
+      {"coordinator has lost it",
+       "check whether its records were committed elsewhere, and write them again if not"},
+      {"transaction", "let its producer finish it, or end it with 'pessoa txn abort'"},
+      {"the nodes differ", "restart the nodes with the same value"},
+      {"no node is in the", "start a node with that --rack, or name another rack"},
+      {"three racks", "run nodes in three racks"},
+      {"rehearses a restore", "remove this cluster when the rehearsal is over"},
+      {"bucket", "check the store, its address and the key's rights; 'pessoa bucket' has the details"},
+      {"failed", "check that node's log and its disk, and restart it"},
+  };
+  const auto found =
+      std::ranges::find_if(remedies, [message](const auto& each) { return message.contains(each.first); });
+  return found != std::end(remedies)
+             ? found->second
+             : "do what the message says; the log of the node that it names has the details";
+}
+
+// The first row that matches holds. docs/reference/bucket.md has the long form.
+std::string_view remedy_for_bucket(std::string_view problem) {
+  static constexpr std::pair<std::string_view, std::string_view> remedies[]{
+      {"lifecycle",
+       "remove the store's rules that delete or archive objects, and let the key read those rules"},
+      {"--bucket", "restart that node with the --bucket of the others"},
+      {"catalog", "correct the bucket's address, or put its objects back"},
+      {"bucket claim", "stop one of the clusters for good, and run 'pessoa bucket claim --yes' on the other"},
+      {"damaged", "put the object back from a copy, or from an earlier version in the store"},
+      {"missing", "put the objects back from a copy, or from earlier versions in the store"},
+      {"offsets",
+       "bring back the leader and the replicas of the partition that it names, or end its open transaction"},
+  };
+  const auto found =
+      std::ranges::find_if(remedies, [problem](const auto& each) { return problem.contains(each.first); });
+  return found != std::end(remedies) ? found->second
+                                     : "check that the store is up, and its address and the key's rights; "
+                                       "uploads then go on by themselves";
+}
+
 // These are warnings, so a cluster that cannot tell has no finding.
 void add_heavy_partitions(const examination& exam, part_findings& out) {
   const auto load = client::admin{exam.cluster}.load();
@@ -57,10 +129,9 @@ void add_heavy_partitions(const examination& exam, part_findings& out) {
                rate(each.load.produced), " are produced, and ", rate(each.load.consumed), " consumed"),
         {"sql", joined("SELECT _key, count(*) AS records FROM changes(\"", each.at.topic,
                        "\") WHERE _partition = ", each.at.partition,
-                       " AND _time > now() - interval '1 minute' GROUP BY 1 ORDER BY 2 DESC LIMIT 10")}));
+                       " AND _time > now() - interval '1 minute' GROUP BY 1 ORDER BY 2 DESC LIMIT 10")},
+        "if a few keys have most records, split those keys; otherwise add partitions to the topic"));
     finding.name = each.at.topic;
-    finding.remedy =
-        "if a few keys have most records, split those keys; otherwise add partitions to the topic";
   }
 }
 
@@ -74,8 +145,8 @@ part_findings examine_cluster(const examination& exam) {
   const auto health = asked.get();
   part_findings out;
   const auto add = [&](status_severity severity, const std::string& text, const command_words& next) {
-    out.findings.push_back(exam.finding(severity, status_part::cluster, text, next));
-    if (!health || !health->remedies.contains(text)) return;
+    out.findings.push_back(exam.finding(severity, status_part::cluster, text, next, remedy_for_health(text)));
+    if (!health || !health->remedies.contains(text) || health->remedies.at(text).empty()) return;
     auto& finding = out.findings.back();
     finding.remedy = as_one_line(health->remedies.at(text));
     if (auto command = final_command(finding.remedy, exam.connection_flags))
@@ -92,7 +163,6 @@ part_findings examine_cluster(const examination& exam) {
         add(status_severity::failed,
             joined("node ", node.id, " lacks this listener, so clients here cannot reach its partitions"),
             show_nodes);
-        out.findings.back().remedy = "restart the node with the same name in --listeners as the others";
       }
   if (!health) {
     for (const auto& reason : info ? reasons_in(*info) : std::vector<std::string>{})
@@ -133,13 +203,15 @@ part_findings examine_bucket(const examination& exam) {
       });
   part_findings out;
   for (const auto& problem : reports::bucket_problems(*status))
-    out.findings.push_back(exam.finding(status_severity::failed, status_part::bucket, problem, {"bucket"}));
+    out.findings.push_back(exam.finding(status_severity::failed, status_part::bucket, problem, {"bucket"},
+                                        remedy_for_bucket(problem)));
   if (nodes + partitions > 0)
     out.findings.push_back(exam.finding(status_severity::unknown, status_part::bucket,
                                         joined("the bucket's status lacks the reports of ",
                                                counted_things(static_cast<int64_t>(nodes), "node"), " and ",
                                                counted_things(static_cast<int64_t>(partitions), "partition")),
-                                        {"bucket"}));
+                                        {"bucket"},
+                                        "start the nodes that are down, or wait for their reports"));
   return out;
 }
 

@@ -43,23 +43,32 @@ std::chrono::milliseconds examination::patience() const {
 }
 
 status_finding examination::finding(status_severity severity, status_part part, std::string_view text,
-                                    const command_words& next) const {
-  return {severity, part, as_one_line(text), pessoa_command(next, connection_flags)};
+                                    const command_words& next, std::string_view remedy) const {
+  return {.severity = severity,
+          .part = part,
+          .message = as_one_line(text),
+          .command = pessoa_command(next, connection_flags),
+          .remedy = as_one_line(remedy)};
 }
 
 status_finding examination::finding(status_severity severity, const status_subject& about,
-                                    std::string_view predicate, int64_t size) const {
+                                    std::string_view predicate, std::string_view remedy, int64_t size) const {
   return {severity,
           about.part,
           subject_text(about) + " " + as_one_line(predicate),
           fits_a_command(about.name) ? pessoa_command(about.details, about.name, connection_flags)
                                      : pessoa_command({about.details.front(), "list"}, connection_flags),
           about.name,
-          size};
+          size,
+          {},
+          as_one_line(remedy)};
 }
 
 status_finding examination::hidden(status_part part, std::string_view text) const {
-  return {status_severity::hidden, part, as_one_line(text)};
+  return {.severity = status_severity::hidden,
+          .part = part,
+          .message = as_one_line(text),
+          .remedy = "ask an administrator for that right, or for the whole report"};
 }
 
 status_finding examination::unexamined(status_part part, const std::string& what, const client::error& why,
@@ -68,7 +77,8 @@ status_finding examination::unexamined(status_part part, const std::string& what
   const auto cause = why.code == ec::shutting_down
                          ? "no answer within " + format_milliseconds(timeout.count())
                          : why.message;
-  return finding(status_severity::unknown, part, what + " could not be examined: " + cause, next);
+  return finding(status_severity::unknown, part, what + " could not be examined: " + cause, next,
+                 "mend the cluster's failures first; if it is only slow or distant, allow a longer timeout");
 }
 
 void unexamined_subjects::add(const status_subject& subject, const client::error& why) {

@@ -41,10 +41,11 @@ struct examination {
   [[nodiscard]] std::chrono::milliseconds patience() const;
 
   [[nodiscard]] status_finding finding(status_severity severity, status_part part, std::string_view text,
-                                       const command_words& next) const;
+                                       const command_words& next, std::string_view remedy) const;
   // `predicate` follows the subject's name.
   [[nodiscard]] status_finding finding(status_severity severity, const status_subject& about,
-                                       std::string_view predicate, int64_t size = 0) const;
+                                       std::string_view predicate, std::string_view remedy,
+                                       int64_t size = 0) const;
   [[nodiscard]] status_finding hidden(status_part part, std::string_view text) const;
   // Hidden or unknown, according to `why`.
   [[nodiscard]] status_finding unexamined(status_part part, const std::string& what, const client::error& why,

@@ -47,42 +47,48 @@ void judge_queue(const examination& exam, const reports::group_row& row, part_fi
         status_severity::warning, queue,
         "cannot retry " + counted_things(dead, "dead job")
             + ", because the letters are gone from its dead-letter topic, or are in an earlier one",
-        dead));
+        "set the earlier dead-letter topic again, or run the jobs again with 'pessoa queue seek'", dead));
   else if (dead > 0 && row.has_dead_letter_topic)
-    into.findings.push_back(exam.finding(status_severity::failed,
-                                         {status_part::queues, "queue", id, {"queue", "dead"}},
-                                         "has " + counted_things(dead, "dead job"), dead));
+    into.findings.push_back(exam.finding(
+        status_severity::failed, {status_part::queues, "queue", id, {"queue", "dead"}},
+        "has " + counted_things(dead, "dead job"),
+        "remove their cause and run 'pessoa queue retry', or give them up with 'pessoa queue discard'",
+        dead));
   else if (dead > 0) // nothing can retry them, so the count never falls
     into.findings.push_back(
         exam.finding(status_severity::warning, queue,
                      "has dropped " + counted_things(dead, "dead job")
                          + ", because it has no dead-letter topic; an earlier one may have their letters",
+                     "give it a dead-letter topic with 'pessoa queue alter'; 'pessoa queue seek' runs the "
+                     "dropped jobs again",
                      dead));
   const auto dying = row.counts ? row.counts->dying : 0;
   const auto unlettered = "has " + counted_things(dying, "dead job") + " without a letter yet";
   if (!row.letter_refusal.empty()) {
     into.findings.push_back(exam.finding(
         dying > 0 ? status_severity::failed : status_severity::warning, queue,
-        (dying > 0 ? unlettered : "cannot write dead letters") + ", because " + row.letter_refusal, dying));
-    into.findings.back().remedy = row.letter_remedy;
+        (dying > 0 ? unlettered : "cannot write dead letters") + ", because " + row.letter_refusal,
+        row.letter_remedy, dying));
   } else if (dying > 0) {
-    into.findings.push_back(exam.finding(status_severity::failed, queue, unlettered, dying));
+    into.findings.push_back(
+        exam.finding(status_severity::failed, queue, unlettered,
+                     "see that its dead-letter topic exists, has a leader and takes writes", dying));
   }
   if (const auto expired = row.counts ? row.counts->expired : 0; expired > 0)
-    into.findings.push_back(exam.finding(status_severity::warning, queue,
-                                         "has lost up to " + counted_things(expired, "unfinished job")
-                                             + " to retention, compaction or deletion",
-                                         expired));
-  if (row.limit) {
     into.findings.push_back(
-        exam.finding(status_severity::warning, queue, row.limit->problem, row.limit->waiting));
-    into.findings.back().remedy = row.limit->remedy;
+        exam.finding(status_severity::warning, queue,
+                     "has lost up to " + counted_things(expired, "unfinished job")
+                         + " to retention, compaction or deletion",
+                     "submit those jobs again; add workers, or give its topics a longer retention", expired));
+  if (row.limit) {
+    into.findings.push_back(exam.finding(status_severity::warning, queue, row.limit->problem,
+                                         row.limit->remedy, row.limit->waiting));
   }
   if (row.members == 0)
     into.findings.push_back(
         exam.finding(status_severity::warning, queue,
                      row.lag > 0 ? "has no workers, and " + lag_in(row, "waiting job") : "has no workers",
-                     row.lag.value_or(0)));
+                     "start a worker, or delete the queue if it is no longer needed", row.lag.value_or(0)));
 }
 
 // "orders-3", or "orders-3 and 2 more partitions"
@@ -121,9 +127,9 @@ void find_missed_deletions(const client::cluster& cluster, std::vector<reports::
 void judge_reading(const examination& exam, const reports::group_row& row, const status_subject& group,
                    part_findings& into) {
   const auto warn = [&](const std::string& predicate, const std::vector<client::topic_partition>& where,
-                        std::string remedy) {
-    into.findings.push_back(exam.finding(status_severity::warning, group, predicate, std::ssize(where)));
-    into.findings.back().remedy = std::move(remedy);
+                        std::string_view remedy) {
+    into.findings.push_back(
+        exam.finding(status_severity::warning, group, predicate, remedy, std::ssize(where)));
   };
   if (!row.unassigned.empty())
     warn("subscribes to " + first_partition_and_others(row.unassigned) + ", which none of its members reads",
@@ -197,11 +203,12 @@ part_findings judge_groups_and_queues(const examination& exam,
     const auto size = row.lag.value_or(0) + row.deleted_unread;
     const auto owner = others.group_owners.find(id);
     if (owner == others.group_owners.end())
-      out.findings.push_back(
-          exam.finding(status_severity::warning, subject, "has no members" + behind, size));
+      out.findings.push_back(exam.finding(status_severity::warning, subject, "has no members" + behind,
+                                          "start a consumer, or delete the group if it is no longer needed",
+                                          size));
     else if (!reported.contains({owner->second.part, owner->second.name}))
-      out.findings.push_back(
-          exam.finding(status_severity::warning, owner->second, "has no workers" + behind, size));
+      out.findings.push_back(exam.finding(status_severity::warning, owner->second, "has no workers" + behind,
+                                          "start it again, or remove it if it is no longer needed", size));
   }
   groups.report(exam, list_groups, out);
   queues.report(exam, {"queue", "list"}, out);

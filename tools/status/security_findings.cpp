@@ -55,12 +55,13 @@ part_findings examine_permissive_cluster(const examination& exam) {
       : left_ms < 0   ? joined(refused, " if the cluster enforced its security: ", describe_callers(callers))
                       : joined(earliest, "; ", refused,
                                ", and prolong that wait by at most a week in all: ", describe_callers(callers));
-  auto finding = exam.finding(status_severity::warning, status_part::cluster, text,
-                              {"security", "status", "--since", describe_wait(wait_ms)});
-  if (!callers.empty())
-    finding.remedy = "give them logins and rules; if they are strangers, shut them out with 'pessoa security "
-                     "enforce --yes'";
-  return {{std::move(finding)}};
+  return {{exam.finding(
+      status_severity::warning, status_part::cluster, text,
+      {"security", "status", "--since", describe_wait(wait_ms)},
+      callers.empty()
+          ? "wait, or if all clients log in already, run 'pessoa security enforce'"
+          : "give them logins and rules; if they are strangers, shut them out with 'pessoa security "
+            "enforce --yes'")}};
 }
 
 } // namespace pessoa::status

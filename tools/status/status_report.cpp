@@ -28,6 +28,7 @@ status_report unreachable_report(const client::error& why, const status_options&
   status_finding finding{status_severity::failed, status_part::cluster,
                          as_one_line("the cluster cannot be reached: " + why.message),
                          pessoa_command({"cluster", "health"}, options.connection_flags)};
+  finding.remedy = "start its nodes if they are down; otherwise check the address and the network";
   finding.unseen.assign(status_parts.begin() + 1, status_parts.end());
   return {{}, {}, {std::move(finding)}};
 }

@@ -35,7 +35,7 @@ struct status_finding {
   std::optional<std::string> name = {}; // of the topic, connector, query, queue or group; any bytes
   int64_t size = 0;                     // of the trouble, such as the number of dead jobs
   std::vector<status_part> unseen = {}; // further parts that are unknown or hidden for this reason
-  std::string remedy = {};              // one line; unlike `command`, it may advise a change. May be empty
+  std::string remedy = {};              // one line; unlike `command`, it may advise a change
   bool is_about_past = false;           // it does not tell whether its subject works now
 };
 

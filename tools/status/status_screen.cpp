@@ -31,15 +31,21 @@ public:
   status_page(const status_report& report, const status_screen& screen)
       : report_(report), screen_(screen), columns_(std::max<size_t>(screen.columns, 40)) {}
 
-  // `shown` has indexes of findings. A message gets at most `message_lines`.
-  [[nodiscard]] std::string text(const std::set<size_t>& shown, size_t message_lines) const {
+  // `shown` has indexes of findings. A message gets at most `message_lines`. The first `remedies` of them have their remedies.
+  [[nodiscard]] std::string text(const std::set<size_t>& shown, size_t message_lines,
+                                 size_t remedies = SIZE_MAX) const {
     auto out = headline();
     bool is_cut = false;
+    size_t number = 0;
     for (auto at = shown.begin(); at != shown.end();) {
       const auto& finding = report_.findings[*at];
+      const bool shares_remedy =
+          std::next(at) != shown.end() && report_.findings[*std::next(at)].remedy == finding.remedy;
+      const bool lacks_room = !shares_remedy && !finding.remedy.empty() && number++ >= remedies;
+      is_cut = is_cut || lacks_room;
       const auto described = [&](size_t lines) {
         return labelled(severity_name(finding.severity), finding.message, lines)
-               + labelled("remedy", finding.remedy, lines);
+               + labelled("remedy", shares_remedy || lacks_room ? "" : finding.remedy, lines);
       };
       const auto message = described(message_lines);
       is_cut = is_cut || message != described(message_lines + 1);
@@ -133,11 +139,15 @@ std::string status_as_text(const status_report& report, const status_screen& scr
   std::set<size_t> shown;
   for (const auto index : order) {
     shown.insert(index);
-    if (shown.size() == 1 || page.fits(page.text(shown, shortened))) continue;
+    if (shown.size() == 1 || page.fits(page.text(shown, shortened, 1))) continue;
     shown.erase(index);
     break;
   }
-  return page.text(shown, shortened);
+  // A further finding counts for more than a further remedy.
+  size_t remedies = 1;
+  while (remedies < shown.size() && page.fits(page.text(shown, shortened, remedies + 1)))
+    ++remedies;
+  return page.text(shown, shortened, remedies);
 }
 
 } // namespace pessoa::status

@@ -20,8 +20,12 @@ namespace {
 
 struct trouble {
   status_severity severity;
-  std::string predicate;
+  std::string predicate, remedy;
 };
+
+std::string reported_or(const std::string& remedy, std::string_view otherwise) {
+  return remedy.empty() ? std::string{otherwise} : remedy;
+}
 
 std::string mirror_trouble_text(const reports::mirrored_partition& worst, int64_t count) {
   const auto reason =
@@ -49,18 +53,25 @@ std::optional<trouble> connector_trouble(const connect::description& of) {
   for (const std::string_view state : {"blocked", "retrying"})
     for (const auto& [task, reported] : of.state.tasks) {
       if (reported.status.state != state || !is_present_task(of, task)) continue;
+      const auto remedy =
+          reported_or(reported.status.remedy, "remove the cause; a worker that runs then goes on by itself");
       // A worker joins the group only after its setup.
       if (has_workers || task == connect::setup_task)
-        return trouble{status_severity::failed, joined("is ", state, ": ", reported.status.error)};
+        return trouble{status_severity::failed, joined("is ", state, ": ", reported.status.error), remedy};
       return trouble{status_severity::failed,
-                     joined("has no workers, and was ", state, " when they ended: ", reported.status.error)};
+                     joined("has no workers, and was ", state, " when they ended: ", reported.status.error),
+                     remedy + "; start a worker with 'pessoa connect run'"};
     }
   for (const auto& [task, reported] : of.state.tasks)
     if (has_workers && reported.status.gauges.contains(connect::behind_gauge) && is_present_task(of, task))
       return trouble{status_severity::warning,
-                     "is behind: records of " + task + " have waited more than two intervals for a commit"};
+                     "is behind: records of " + task + " have waited more than two intervals for a commit",
+                     "check the speed of its destination, or give it more workers or a longer interval"};
   // A sink without workers shows by its lag, which the cluster does not know for a source.
-  if (!has_workers && of.source_tasks > 0) return trouble{status_severity::warning, "has no workers"};
+  if (!has_workers && of.source_tasks > 0)
+    return trouble{
+        status_severity::warning, "has no workers",
+        "start a worker with 'pessoa connect run', or remove the connector if it is no longer needed"};
   return std::nullopt;
 }
 
@@ -73,7 +84,9 @@ find_connector_troubles(const client::cluster& cluster, const std::string& name,
   const auto reported = connector_trouble(of);
   if (reported) out.push_back(*reported);
   for (const auto& warning : of.state.warnings())
-    out.push_back({status_severity::warning, "may have a wrong copy: " + warning});
+    out.push_back({status_severity::warning, "may have a wrong copy: " + warning,
+                   "empty its destination and run 'pessoa connect reset', or accept the copy with 'pessoa "
+                   "connect acknowledge'"});
   for (const auto& topic : of.state.topics) {
     if (listed_topics.contains(topic) || connect::is_topic_pattern(topic)) continue;
     // The list also lacks hidden topics, and new ones.
@@ -85,9 +98,10 @@ find_connector_troubles(const client::cluster& cluster, const std::string& name,
     }
     const auto missing = joined("topic ", topic, " does not exist");
     if (reported && reported->predicate.find(missing) != std::string::npos) continue;
+    const std::string remedy = "create the topic, or take it out of the sink's topics";
     out.push_back(of.group.members.empty()
-                      ? trouble{status_severity::warning, "has no workers, and its " + missing}
-                      : trouble{status_severity::failed, "cannot read: its " + missing});
+                      ? trouble{status_severity::warning, "has no workers, and its " + missing, remedy}
+                      : trouble{status_severity::failed, "cannot read: its " + missing, remedy});
   }
   return out;
 }
@@ -95,15 +109,20 @@ find_connector_troubles(const client::cluster& cluster, const std::string& name,
 std::optional<trouble> query_trouble(const streams::application_status& status) {
   const auto cause =
       status.last_error && !status.last_error->is_past ? ": " + status.last_error->message : "";
+  const auto reported = cause.empty() ? "" : status.last_error->remedy;
   switch (status.condition) {
   case streams::condition::failed:
-    return trouble{status_severity::failed, "has failed" + cause};
+    return trouble{status_severity::failed, "has failed" + cause,
+                   reported_or(reported, "remove the cause, and start it again")};
   case streams::condition::stalled:
-    return trouble{status_severity::failed, "is stalled" + cause};
+    return trouble{status_severity::failed, "is stalled" + cause,
+                   reported_or(reported, "remove the cause; it then goes on by itself")};
   case streams::condition::lost:
-    return trouble{status_severity::failed, "has lost its workers, which were killed or cut off"};
+    return trouble{status_severity::failed, "has lost its workers, which were killed or cut off",
+                   "start it again; it goes on from its last commit"};
   case streams::condition::restarting:
-    return trouble{status_severity::warning, "is restarting after an error" + cause};
+    return trouble{status_severity::warning, "is restarting after an error" + cause,
+                   reported_or(reported, "wait; if it keeps restarting, remove the cause")};
   default:
     break;
   }
@@ -114,7 +133,8 @@ std::optional<trouble> query_trouble(const streams::application_status& status) 
   if (const auto results = static_cast<int64_t>(status.counts->missing_results); results > 0)
     text += joined(text.empty() ? "" : ", and ", "cannot compute ", counted_things(results, "result"));
   if (text.empty()) return std::nullopt;
-  return trouble{status_severity::warning, text};
+  return trouble{status_severity::warning, text,
+                 "correct or delete the rows that are at fault; the results then follow"};
 }
 
 // The counts never fall, so a warning ends a day after its latest record. Workers of release 0.5 report no time.
@@ -123,14 +143,14 @@ void judge_passed_records(const examination& exam, const status_subject& query,
   if (!status.counts) return;
   const auto day_ago = std::chrono::system_clock::now().time_since_epoch() - std::chrono::hours{24};
   const auto warn = [&](uint64_t count, std::optional<int64_t> latest_ms, const char* noun, const char* fate,
-                        std::string remedy) {
+                        const std::string& remedy) {
     if (count == 0 || (latest_ms && *latest_ms < day_ago / std::chrono::milliseconds{1})) return;
     const auto size = static_cast<int64_t>(count);
     const auto text =
         joined("has had ", counted_things(size, noun), ", ", fate,
                latest_ms ? "; the latest at " + program::format_time(timestamp{*latest_ms}) : "");
-    auto& added = into.findings.emplace_back(exam.finding(status_severity::warning, query, text, size));
-    added.remedy = std::move(remedy);
+    auto& added =
+        into.findings.emplace_back(exam.finding(status_severity::warning, query, text, remedy, size));
     added.is_about_past = true;
   };
   warn(status.counts->late_records, status.latest.late_ms, "late record", "which its results lack",
@@ -162,12 +182,15 @@ part_findings examine_mirrors(const examination& exam, const std::vector<client:
     });
     out.findings.push_back(exam.finding(status_severity::failed, status_part::mirrors,
                                         mirror_trouble_text(*worst, count),
-                                        {"mirror", "status", "--topic", topic}));
+                                        {"mirror", "status", "--topic", topic},
+                                        "remove the cause, and start 'pessoa mirror run' if it has ended; if "
+                                        "the source is gone for good, run 'pessoa mirror promote'"));
     out.findings.back().name = topic;
   }
   for (const auto& text : status->left_out)
     out.findings.push_back(exam.finding(status_severity::failed, status_part::mirrors,
-                                        "a mirror leaves something out: " + text, show_all));
+                                        "a mirror leaves something out: " + text, show_all,
+                                        "remove the cause, or copy that part in another way"));
   return out;
 }
 
@@ -191,7 +214,7 @@ part_findings examine_connectors(const examination& exam, const std::vector<clie
     if (const auto& verdict = verdicts[i]) {
       out.group_owners.emplace(connect::state_topic_of(names[i]), connector);
       for (const auto& each : *verdict)
-        out.findings.push_back(exam.finding(each.severity, connector, each.predicate));
+        out.findings.push_back(exam.finding(each.severity, connector, each.predicate, each.remedy));
     } else if (verdict.error().code != ec::invalid_config && verdict.error().code != ec::not_found) {
       // Those two errors mean that a user has given another topic such a name.
       unexamined.add(connector, verdict.error());
@@ -211,7 +234,7 @@ part_findings examine_queries(const examination& exam, const std::vector<client:
     const status_subject query{status_part::queries, "query", each.application, {"streams", "describe"}};
     out.group_owners.emplace(each.application, query);
     if (const auto found = query_trouble(each.status))
-      out.findings.push_back(exam.finding(found->severity, query, found->predicate));
+      out.findings.push_back(exam.finding(found->severity, query, found->predicate, found->remedy));
     judge_passed_records(exam, query, each.status, out);
     if (each.status.condition == streams::condition::unknown || !each.status.problem.empty())
       unexamined.add(query, {each.is_denied ? ec::denied : ec::timed_out, each.status.problem});
