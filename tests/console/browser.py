@@ -10,13 +10,13 @@ from world import PATIENCE
 
 
 class Browser:
-    def __init__(self, world, url=""):
+    def __init__(self, world, url="", *flags):
         options = webdriver.ChromeOptions()
         options.binary_location = "/usr/bin/chromium"
         # The sandbox refuses to run as root, as tests in a container do.
         for flag in ("--headless=new", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--disable-background-networking",
                      "--disable-component-update", "--no-proxy-server", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
-                     "--hide-scrollbars", "--user-data-dir=" + world.path("browser")):
+                     "--hide-scrollbars", "--user-data-dir=" + world.path("browser"), *flags):
             options.add_argument(flag)
         options.set_capability("goog:loggingPrefs", {"browser": "ALL"})
         # Chromium puts a socket below TMPDIR, whose path must be short.
@@ -91,6 +91,17 @@ class Browser:
 
     def press(self, *keys):
         webdriver.ActionChains(self.driver).send_keys(*keys).perform()
+
+    def value(self, name):
+        return self.find(f"[name={name}]").get_property("value")
+
+    def set_zone(self, name):
+        self.driver.execute_cdp_cmd("Emulation.setTimezoneOverride", {"timezoneId": name})
+
+    def log_in(self, name):
+        """As a user of SecuredWorld."""
+        self.fill(user=name, password=f"password-of-{name}\n")
+        self.see("Log out " + name)
 
     def dialog_closes(self):
         self.wait(lambda: not self.find_all("dialog"), "the dialog to close")

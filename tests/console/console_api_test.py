@@ -7,7 +7,7 @@ import unittest
 from pathlib import Path
 from urllib.parse import quote
 
-from console_world import ROOT, ConsoleWorld
+from console_world import COUNT_BY_KEY, ROOT, ConsoleWorld
 from record_history import Transaction, counts_to_try, read_values, seeded, write_history
 
 RAW = {"Content-Type": "application/octet-stream"}
@@ -184,7 +184,7 @@ class Api(ConsoleWorld):
         self.api.call("POST", "topics/not-an-application.topology/records", {"key": "a", "value": "b"})
         Path(self.path("c.toml")).write_text(f'[sink.archive]\ntype = "file"\ntopics = ["orders"]\ndirectory = "{self.path("out")}"\n')
         self.spawn("connect", "run", self.path("c.toml"))
-        self.spawn("streams", "run", "tally", "--from", "orders", "--count", "n", "--to", "totals")
+        self.spawn("sql", "--name", "tally", COUNT_BY_KEY)
         self.until(lambda: [(each["application"], each["workers"]) for each in self.api.get("streams")["applications"]] == [("tally", 1)])
         self.until(lambda: [task["state"] for each in self.api.get("connectors")["connectors"]
                             for task in each["tasks"]] == ["running"] * 2)

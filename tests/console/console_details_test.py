@@ -5,7 +5,7 @@ from pathlib import Path
 from urllib.parse import quote, urlencode
 
 from browser import Browser
-from console_world import ConsoleWorld
+from console_world import COUNT_BY_KEY, ConsoleWorld
 from record_history import write_transaction
 from tier import long_test
 
@@ -100,7 +100,7 @@ class Details(ConsoleWorld):
 
     @long_test
     def test_a_time_is_read_as_the_page_shows_it(self):
-        self.browser.driver.execute_cdp_cmd("Emulation.setTimezoneOverride", {"timezoneId": "Asia/Tokyo"})
+        self.browser.set_zone("Asia/Tokyo")
         self.ok("topic", "create", "payments", "-c", "retention.ms=-1")
         midnight = 1767225600_000  # 2026-01-01 in UTC, and 09:00 in Tokyo
         self.api.call("POST", "topics/payments/records", [{"value": str(n), "timestamp": midnight + n * 3600_000} for n in range(-1, 3)])
@@ -137,11 +137,11 @@ class Details(ConsoleWorld):
         self.write("orders", ["a\t1"], "-f", r"%k\t%v\n")
         for name in "connect.events", "audit.changelog", "network.topology", "totals":
             self.ok("topic", "create", name)
-        self.spawn("streams", "run", "shop.tally", "--from", "orders", "--count", "n", "--to", "totals")
+        self.spawn("sql", "--name", "shop.tally", COUNT_BY_KEY)
         Path(self.path("in.jsonl")).write_text("this is no JSON, and so it blocks the connector\n")
         Path(self.path("connect.toml")).write_text(
             f'[source.loader]\ntype = "file"\ntopic = "orders"\npaths = [{json.dumps(self.path("in.jsonl"))}]\n'
-            'key = "value->>\'id\'"\n')
+            'select = "*, id AS _key"\n')
         self.spawn("connect", "run", self.path("connect.toml"))
         self.until(lambda: self.api.get("topics/totals/records")["records"], "the application's result")
         self.until(lambda: "blocked" in str(self.api.get("connectors")), "the connector to be blocked")

@@ -59,6 +59,19 @@ class Failover(ConsoleWorld):
             self.ok("dev", "kill", node)
         browser.see("This page may be out of date")
 
+    @long_test
+    def test_a_pause_counts_while_it_lasts_and_nothing_is_green_before_it_is_verified(self):
+        browser = Browser(self, self.dev_up("3").url)
+        self.ok("cluster", "health", "-e")
+        browser.visit("failover")
+        browser.click("Start load")
+        browser.wait(lambda: browser.figure("Acknowledged") not in ("–", "0"), "an acknowledgement")
+        for node in "23":
+            self.ok("dev", "kill", node)
+        browser.wait(lambda: re.fullmatch(r"([5-9]|\d\d)(\.\d)? s", browser.figure("Longest pause")), "a pause of seconds")
+        self.assertEqual(browser.find_all(".stat.good"), [])
+        browser.see("not verified", ".stat")
+
     def test_the_counters_see_a_loss_and_a_duplicate(self):
         api = self.dev_up("1")
         api.call("POST", "dev/load")

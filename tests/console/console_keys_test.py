@@ -121,11 +121,12 @@ class Keys(ConsoleWorld):
         browser.see("Look up")
         browser.fill(key=key)
         browser.click("Look up")
-        browser.see("Offset 0: " + MARKUP)
+        browser.see(MARKUP, "pre")
         browser.click("Append if unchanged")
         browser.fill(value="next")
         browser.click("Append")
-        browser.see("Offset 1: next")
+        browser.see("Offset 1, at")
+        browser.see("next", "pre")
         self.assertEqual(browser.errors(), [])
 
 

@@ -114,6 +114,7 @@ class Pages(ConsoleWorld):
         self.browser.visit("topics/orders/settings")
         self.browser.find("[aria-label='Edit retention.ms']").click()
         self.browser.fill(value="2d\n")
+        self.browser.click("Save")
         self.browser.wait(lambda: self.browser.figure("Retention") == "2d", "the new retention")
         self.browser.click("Delete topic")
         self.browser.fill(confirmation="order\n")

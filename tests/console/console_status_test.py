@@ -31,6 +31,7 @@ class StatusWorld(ConsoleWorld):
         ended = self.run_command("status", "--output", "json", *flags, env=env)
         self.assertTrue(ended.out, ended)
         report = ended.json()
+        self.assertEqual([each for each in report["findings"] if not each["remedy"]], [])
         self.assertEqual(ended.status == 0, report["ok"], ended)
         return report
 
@@ -68,6 +69,7 @@ class StatusWorld(ConsoleWorld):
         self.assertRegex(self.paste(finding["command"]).out.decode(), help_pattern)
         browser.wait(lambda: re.search(pattern, browser.text(".findings"), re.M), pattern)
         browser.see(finding["command"], ".findings code")
+        browser.see("Remedy: " + finding["remedy"], ".findings")
 
     def assert_fits_a_screen(self, out):
         self.assertLess(sum(max(1, -(-len(line) // 80)) for line in out.decode().splitlines()), 24, out.decode())
@@ -100,7 +102,7 @@ class Troubles(StatusWorld):
         self.webhook_status = 503
         server = LocalServer(self.addCleanup, lambda _: (self.webhook_status, ""))
         Path(self.path("in.jsonl")).write_text("no JSON\n")
-        self.connectors = self.run_connectors(server.url, '''key = "value->>'id'"''')
+        self.connectors = self.run_connectors(server.url, 'select = "*, id AS _key"')
         self.webhook_url = server.url
 
         self.write("payments", [{"amount": "12,50"}])
@@ -113,9 +115,9 @@ class Troubles(StatusWorld):
         self.break_bucket()
         self.write("visits", ["d"])
 
-    def run_connectors(self, url, key):
+    def run_connectors(self, url, select):
         Path(self.path("connect.toml")).write_text(
-            f'[source.loader]\ntype = "file"\ntopic = "loaded"\npaths = ["{self.path("in.jsonl")}"]\n{key}\n'
+            f'[source.loader]\ntype = "file"\ntopic = "loaded"\npaths = ["{self.path("in.jsonl")}"]\n{select}\n'
             f'[sink.webhook]\ntype = "http"\ntopics = ["orders"]\nurl = "{url}"\n')
         return self.spawn("connect", "run", self.path("connect.toml"))
 

@@ -18,7 +18,7 @@ class Streams(ConsoleWorld):
 
     def test_a_failed_query_is_shown_first_with_its_error_as_text(self):
         self.write("orders", [{"shop": "Porto", "amount": 1}, {"shop": "Porto", "amount": "<b id=injected>"}])
-        self.spawn("streams", "run", "copy", "--from", "orders", "--to", "copies")
+        self.spawn("sql", "--name", "copy", "INSERT INTO copies SELECT _value AS _value FROM orders")
         self.fails(1, "offset 1", "sql", STATEMENT)
         self.browser.visit("streams")
         self.browser.wait(lambda: self.browser.text("h2 .badge").split() == ["failed", "running"], "both conditions")

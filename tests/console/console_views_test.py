@@ -1,4 +1,5 @@
 """A view is a stream application for `pessoa status` and the console, and no connector."""
+import time
 import unittest
 
 from browser import Browser
@@ -44,6 +45,30 @@ class Views(StatusWorld):
         self.sell(2, 12)
         self.await_total(17)
         self.until_quiet()
+
+    def test_the_query_page_shows_statement_lag_and_commit(self):
+        worker = self.spawn("sql", VIEW)
+        self.await_total(5)
+        api = self.start_console()
+        browser = Browser(self, api.url)
+        browser.set_zone("UTC")
+
+        def sell_at(second):
+            api.call("POST", "topics/sales/records", {"key": str(second), "value": {"id": second, "shop": "Porto", "amount": 1},
+                                                      "timestamp": (began + second) * 1000})
+            return time.strftime("%Y-%m-%d %H:%M:%S.000", time.gmtime(began + second))
+        began = int(time.time())
+        included = sell_at(60)
+        browser.visit("query")
+        for text in "View totals", VIEW, included, "a lag of 0 records":
+            browser.see(text, ".views")
+        worker.terminate()
+        self.assertEqual(worker.wait(PATIENCE), 0)
+        sell_at(120)
+        browser.see("a lag of 1 record,", ".views")
+        self.assertIn(included, browser.text(".views"))
+        browser.click("Show its rows")
+        browser.see("Porto\t6", ".result tr")
 
     def test_skipped_rows_and_absent_workers_are_named(self):
         self.sell(2, "12,50")

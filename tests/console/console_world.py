@@ -14,6 +14,7 @@ from world import BINARY, PATIENCE, World, suspend
 ROOT = Path(__file__).resolve().parents[2]
 MEMORY_MAX = 200 << 20
 MARKUP = '<img src=x onerror="window.injected=1"></script><b id=injected>&amp;'
+COUNT_BY_KEY = "INSERT INTO totals SELECT _key AS _key, count(*) AS n FROM orders GROUP BY _key"
 
 
 class Answer:

@@ -33,7 +33,7 @@ class Showcase(ConsoleWorld):
         self.ok("consume", "orders", "-g", "billing", "-n", "20")
         self.spawn("consume", "payments", "-g", "fraud-check")
         self.spawn("queue", "work", "mail", "--from", "shipments", "--", "true")
-        self.spawn("streams", "run", "tally", "--from", "orders", "--count", "n", "--to", "customers")
+        self.spawn("sql", "--name", "tally", "INSERT INTO customers SELECT _key AS _key, count(*) AS n FROM orders GROUP BY _key")
         Path(self.path("connect.toml")).write_text(
             f'[sink.archive]\ntype = "file"\ntopics = ["shipments"]\ndirectory = "{self.path("out")}"\n')
         self.spawn("connect", "run", self.path("connect.toml"))

@@ -11,6 +11,7 @@ namespace pessoa::console {
 namespace {
 
 constexpr size_t json_body_bytes_max = 64U << 10U;
+constexpr size_t plan_body_bytes_max = 1U << 20U; // a plan has an offset for each partition
 constexpr int json_body_depth_max = 4;
 
 error must_be(const std::string& name, std::string_view what) {
@@ -77,7 +78,7 @@ result<json_body> json_body::parse(const request& from, const name_list& fields)
   const auto within_depth = [&too_deep](int depth, program::json::parse_event_t, program::json&) {
     return !(too_deep |= depth > json_body_depth_max);
   };
-  if (from.body.size() <= json_body_bytes_max)
+  if (from.body.size() <= (std::ranges::contains(fields, "plan") ? plan_body_bytes_max : json_body_bytes_max))
     out.fields_ = json_io::try_parse<program::json>(from.body, within_depth);
   if (too_deep || !out.fields_.is_object())
     return must_be("the body",
@@ -119,6 +120,13 @@ result<std::optional<int32_t>> json_body::integer(const std::string& name, int32
   if (!is_integer_within(*value, min, max))
     return must_be(name, joined("a whole number from ", min, " to ", max));
   return std::optional{value->get<int32_t>()};
+}
+
+result<std::optional<int64_t>> json_body::whole_number(const std::string& name) const {
+  const auto* value = find(name);
+  if (value == nullptr) return std::optional<int64_t>{};
+  if (!is_integer_within(*value, 0, INT64_MAX)) return must_be(name, "a whole number");
+  return std::optional{value->get<int64_t>()};
 }
 
 result<std::vector<std::string>> json_body::texts(const std::string& name) const {

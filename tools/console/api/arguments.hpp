@@ -32,6 +32,7 @@ public:
   [[nodiscard]] result<bool> flag(const std::string& name) const;
   [[nodiscard]] result<std::optional<int32_t>> integer(const std::string& name, int32_t min,
                                                        int32_t max) const;
+  [[nodiscard]] result<std::optional<int64_t>> whole_number(const std::string& name) const;
   [[nodiscard]] result<double> positive_number(const std::string& name) const;
   // Empty only if the field is missing.
   [[nodiscard]] result<std::vector<int64_t>> offsets(const std::string& name) const;

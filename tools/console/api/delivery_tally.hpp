@@ -13,13 +13,21 @@ class delivery_tally {
 public:
   static constexpr int32_t partition_count = 3;
 
+  void on_sent(size_t number) {
+    auto& partition = partitions_.at(number % partition_count);
+    if (!partition.waits_since) partition.waits_since = clock::now();
+    partition.last_sent = number;
+  }
   void on_acknowledged(size_t number, int64_t offset) {
     auto& partition = partitions_.at(number % partition_count);
-    const auto now = clock::now();
-    if (partition.acknowledged_at)
-      longest_pause_ = std::max(longest_pause_, now - *partition.acknowledged_at);
-    partition.acknowledged_at = now;
+    longest_pause_ = longest_pause();
+    partition.waits_since = number == partition.last_sent ? std::nullopt : std::optional{clock::now()};
     entry_of(number).offset = offset;
+  }
+  void on_all_answered() {
+    longest_pause_ = longest_pause();
+    for (auto& partition : partitions_)
+      partition.waits_since.reset();
   }
   void on_failed() { ++failed_; }
   void on_read(const client::received& record, std::optional<size_t> number) {
@@ -53,7 +61,7 @@ public:
         {"lost", lost},
         {"doubled", doubled},
         {"failed", failed_},
-        {"longestPauseMs", std::chrono::duration_cast<std::chrono::milliseconds>(longest_pause_).count()}};
+        {"longestPauseMs", std::chrono::duration_cast<std::chrono::milliseconds>(longest_pause()).count()}};
   }
 
 private:
@@ -64,8 +72,16 @@ private:
   };
   struct partition_state {
     int64_t read_end = 0;
-    std::optional<clock::time_point> acknowledged_at;
+    size_t last_sent = 0;
+    std::optional<clock::time_point> waits_since; // for an acknowledgement
   };
+  // A pause counts before it has ended.
+  [[nodiscard]] clock::duration longest_pause() const {
+    auto longest = longest_pause_;
+    for (const auto& partition : partitions_)
+      if (partition.waits_since) longest = std::max(longest, clock::now() - *partition.waits_since);
+    return longest;
+  }
   entry& entry_of(size_t number) {
     if (number >= entries_.size()) entries_.resize(number + 1);
     return entries_[number];

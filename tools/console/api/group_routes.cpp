@@ -4,7 +4,7 @@
 #include "services/reports/group_progress.hpp"
 #include "services/reports/seek_plan.hpp"
 #include "services/reports/state_json.hpp"
-#include "tools/console/api/routes.hpp"
+#include "tools/console/api/preview.hpp"
 
 namespace pessoa::console {
 
@@ -49,14 +49,30 @@ reply delete_offsets(const call& c) {
   return outcome_of_change(c.admin().delete_group_offsets(c.name(), *topic), {{"deleted", *topic}});
 }
 
+// What a reset starts from.
+client::result<program::json> facts_of_reset(const call& c, const std::string& to,
+                                             const reports::seek_plan& plan) {
+  auto facts = program::json::array({c.name(), to});
+  std::string topic;
+  for (const auto& [at, change] : plan) {
+    if (std::exchange(topic, at.topic) != at.topic) {
+      PESSOA_TRY(const auto info, c.caller->cluster.topic(topic));
+      facts.push_back(info.id);
+    }
+    facts.push_back(joined(at.partition, ':', change.before.value_or(-1)));
+  }
+  return facts;
+}
+
 reply reset_offsets(const call& c) {
-  PESSOA_TRY(const auto body, json_body::parse(c.http, {"to", "topics", "partitions", "dryRun"}));
+  PESSOA_TRY(const auto body, json_body::parse(c.http, {"to", "topics", "partitions", "dryRun", "plan"}));
   reports::seek_target target;
   PESSOA_TRY(const auto to, body.text("to"));
   PESSOA_TRY(target.to, reports::parse_place_now(to));
   PESSOA_TRY(target.topics, body.texts("topics"));
   PESSOA_TRY(target.partitions, body.partitions("partitions"));
-  PESSOA_TRY(const bool dry_run, body.flag("dryRun"));
+  PESSOA_TRY(const auto confirmed, confirmation::parse(body));
+  if (confirmed.has_plan()) target.to = {formats::place::kind::start};
   for (const auto& topic : target.topics)
     PESSOA_CHECK(check_topic_name(topic));
   auto group = c.admin().describe_group(c.name());
@@ -67,13 +83,23 @@ reply reset_offsets(const call& c) {
   std::vector<std::string> warnings;
   const auto warn = [&](const std::string& text) { warnings.push_back(text); };
   const auto is_cancelled = [&] { return c.http.cancelled->load(); };
-  PESSOA_TRY(const auto plan, reports::plan_seek(c.caller->cluster, *group, target, warn, is_cancelled));
+  PESSOA_TRY(auto plan, reports::plan_seek(c.caller->cluster, *group, target, warn, is_cancelled));
   if (plan.empty()) return {ec::invalid_argument, "the group has no committed offsets: name its topics"};
-  const program::json answer{{"dryRun", dry_run},
-                             {"members", group->members.size()},
-                             {"offsets", reports::seek_plan_as_json(plan)},
-                             {"warnings", warnings}};
-  if (dry_run) return json_response(answer);
+  PESSOA_TRY(const auto facts, facts_of_reset(c, to, plan));
+  if (confirmed.is_outdated(facts)) return outdated_preview("the group's offsets or topics have changed");
+  for (auto&& [change, shown] : std::views::zip(plan | std::views::values, confirmed.offsets))
+    if (std::exchange(change.after, shown) > shown)
+      return outdated_preview("records at the new offsets have been deleted");
+  program::json answer{{"dryRun", confirmed.is_dry_run},
+                       {"members", group->members.size()},
+                       {"offsets", reports::seek_plan_as_json(plan)},
+                       {"warnings", warnings}};
+  if (confirmed.is_dry_run) {
+    answer["plan"] =
+        make_plan(facts, plan | std::views::values | std::views::transform(&reports::offset_change::after)
+                             | std::ranges::to<std::vector>());
+    return json_response(answer);
+  }
   std::map<client::topic_partition, int64_t> offsets;
   for (const auto& [at, change] : plan)
     offsets[at] = change.after;

@@ -12,6 +12,7 @@
 #include "tools/console/api/record_output.hpp"
 #include "tools/console/http/preconditions.hpp"
 
+#include <deque>
 #include <ranges>
 
 namespace pessoa::console {
@@ -128,6 +129,44 @@ reply get_keys(const call& c) {
   return out;
 }
 
+// The records up to the offset `last`, newest first. A history can only be read forwards, so it reads ever wider windows.
+client::result<client::history_page> read_backwards(const call& c, const client::keyed_topic& topic,
+                                                    const std::string& key, int64_t last, size_t limit) {
+  constexpr size_t page_bytes_max = 8U << 20U;
+  PESSOA_TRY(const auto found, c.admin().describe_topic(c.name()));
+  int64_t end = 0;
+  for (const auto& each : found.partitions)
+    end = std::max(end, each.error ? INT64_MAX : each.high_watermark);
+  if (last < end) end = last + 1;
+  client::history_page out;
+  std::deque<client::keyed_record> kept;
+  size_t bytes = 0;
+  for (auto width = static_cast<int64_t>(limit) + 1; end > 0 && !out.has_more;
+       width = std::min(width, INT64_MAX / 4) * 4) {
+    const auto start = std::max<int64_t>(0, end - width);
+    ptrdiff_t older = 0; // how many of `kept` are of this window
+    for (client::history_page page{.next = start, .has_more = true}; page.has_more && page.next < end;) {
+      if (*c.http.cancelled) return {ec::shutting_down, "the caller has gone"};
+      PESSOA_TRY(page, topic.history(key, page.next, limit + 1));
+      out.may_lack_records = out.may_lack_records || page.may_lack_records;
+      for (auto& record : page.records) {
+        if (record.offset >= end) break;
+        bytes += record.value.value_or("").size();
+        kept.insert(kept.begin() + older++, std::move(record));
+        for (; older > 0 && (kept.size() > limit || (kept.size() > 1 && bytes > page_bytes_max)); --older) {
+          bytes -= kept.front().value.value_or("").size();
+          kept.pop_front();
+          out.has_more = true;
+        }
+      }
+    }
+    end = start;
+  }
+  out.records.assign(std::make_move_iterator(kept.rbegin()), std::make_move_iterator(kept.rend()));
+  out.next = out.has_more ? out.records.back().offset - 1 : -1;
+  return out;
+}
+
 reply get_history(const call& c) {
   constexpr int64_t limit_default = 100;
   PESSOA_TRY(const auto from, integer_parameter(c.http, "from", 0, INT64_MAX));
@@ -135,8 +174,10 @@ reply get_history(const call& c) {
   PESSOA_TRY(auto decoder, decoder_of(c));
   PESSOA_TRY(const auto topic, c.caller->keyed_topic(c.name()));
   PESSOA_TRY(const auto key, stored_key_of(c));
-  PESSOA_TRY(const auto page,
-             topic.history(key, from.value_or(0), static_cast<size_t>(limit.value_or(limit_default))));
+  PESSOA_TRY(const bool is_newest_first, flag_parameter(c.http, "newestFirst"));
+  const auto count = static_cast<size_t>(limit.value_or(limit_default));
+  PESSOA_TRY(const auto page, is_newest_first ? read_backwards(c, topic, key, from.value_or(INT64_MAX), count)
+                                              : topic.history(key, from.value_or(0), count));
   std::vector<std::string> records;
   for (const auto& record : page.records)
     records.push_back(keyed_record_as_json(c, key, record, decoder));
@@ -224,7 +265,8 @@ void add_key_routes(route_table& routes) {
                     .handle = delete_key,
                     .parameters = {"encodeKeys"},
                     .evaluates_preconditions = true});
-  routes.push_back({"GET", path + "/history", get_history, {"from", "limit", "decode", "encodeKeys"}});
+  routes.push_back(
+      {"GET", path + "/history", get_history, {"from", "limit", "newestFirst", "decode", "encodeKeys"}});
   routes.push_back({.method = "POST",
                     .path = "topics/{topic}/keys",
                     .handle = get_keys,

@@ -19,6 +19,17 @@ std::optional<std::vector<std::string>> match_path(const route& candidate, const
   return match_pattern(candidate.path, std::string_view{path}.substr(api_prefix.size()));
 }
 
+// A browser resolves the names "." and ".." in a path, however they are encoded. So a header can stand for the last name.
+result<void> take_name_header(call& into) {
+  const auto name = into.http.header("pessoa-name");
+  if (name.empty()) return {};
+  if ((name != "." && name != "..") || into.names.empty() || into.names.back() != "-")
+    return error{ec::invalid_argument,
+                 "the header Pessoa-Name takes . or .., for a path whose last name is -"};
+  into.names.back() = name;
+  return {};
+}
+
 std::optional<response> file_response(const std::string& path) {
   static const std::map<std::string, std::string> types{{".html", "text/html; charset=utf-8"},
                                                         {".css", "text/css; charset=utf-8"},
@@ -49,6 +60,8 @@ response failure_response(client::error why) {
     why.hint = "/api/v1/openapi.json describes every argument";
     why.reason = error_reason::invalid_api_argument;
   }
+  if (why.code == ec::denied && (why.hint.empty() || why.hint == describe(why.code).hint))
+    why.hint = "ask an administrator for a rule that allows it, or log in as another user";
   if (why.hint.empty() && describe(why.code).hint.empty()) why.hint = "check the names in the request";
   return error_response(why);
 }
@@ -129,6 +142,7 @@ std::optional<response> router::answer_head(const request& head) const {
 response router::handle(const request& whole) const {
   const auto& found = *find_route(whole);
   call current{whole, *match_path(found, whole.path), nullptr, settings_.other_registry};
+  if (const auto named = take_name_header(current); !named) return failure_response(named.error());
   if (found.needs_session) {
     const auto caller = sessions_.find(whole);
     if (!caller)

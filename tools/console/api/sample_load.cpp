@@ -29,6 +29,10 @@ public:
     auto outcome = write_until(stop);
     set_state("verifying", {});
     producer_.close();
+    {
+      const std::lock_guard lock{mutex_};
+      tally_.on_all_answered();
+    }
     if (outcome) outcome = verify();
     set_state("stopped", outcome);
   }
@@ -60,6 +64,10 @@ private:
   }
 
   void send(size_t number) {
+    {
+      const std::lock_guard lock{mutex_};
+      tally_.on_sent(number);
+    }
     const auto note = [self = shared_from_this(), number](const client::result<client::delivery>& outcome) {
       const std::lock_guard lock{self->mutex_};
       outcome ? self->tally_.on_acknowledged(number, outcome->offset) : self->tally_.on_failed();

@@ -29,8 +29,11 @@ reply log_in(const call& c, session_store& sessions, const console_settings& set
 } // namespace
 
 response login_failure(const request& from, const client::error& why) {
-  auto refusal = error_response(why);
-  if (why.code != ec::denied) return refusal;
+  if (why.code != ec::denied) return error_response(why);
+  auto worded = why;
+  if (why.hint.empty() || why.hint == describe(why.code).hint)
+    worded.hint = "log in with the name and password of a user of this cluster";
+  auto refusal = error_response(worded);
   refusal.status = 401;
   // For Basic, a browser would open its own dialog.
   refusal.headers["WWW-Authenticate"] =

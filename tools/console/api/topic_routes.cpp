@@ -10,7 +10,7 @@
 #include "services/reports/seek_plan.hpp"
 #include "services/reports/state_json.hpp"
 #include "services/schemas/column_report.hpp"
-#include "tools/console/api/routes.hpp"
+#include "tools/console/api/preview.hpp"
 
 namespace pessoa::console {
 
@@ -145,17 +145,117 @@ reply describe_columns(const call& c) {
   return json_response({{"description", schemas::columns_as_json(report)}, {"warnings", warnings}});
 }
 
+reports::record_count count_all(const client::cluster& cluster, client::partition_ranges ranges) {
+  std::erase_if(ranges, [](const auto& each) { return each.second.start >= each.second.end; });
+  reports::record_count total;
+  for (const auto& [at, count] : reports::count_records(cluster, ranges)) {
+    total.records += count.records;
+    total.is_exact = total.is_exact && count.is_exact;
+  }
+  return total;
+}
+
+// The records that the new settings give up now, if they are stricter than the old ones. Only age can be counted exactly.
+client::result<reports::record_count> count_given_up(const call& c, const client::topic_description& found,
+                                                     const topic_config& old, const topic_config& wanted) {
+  const auto is_stricter = [&](int64_t topic_config::*limit) {
+    return wanted.removes() && wanted.*limit >= 0
+           && (!old.removes() || old.*limit < 0 || wanted.*limit < old.*limit);
+  };
+  const bool by_age = is_stricter(&topic_config::retention_ms),
+             by_size = is_stricter(&topic_config::retention_bytes),
+             by_key = wanted.compacts() && !old.compacts();
+  if (!by_age && !by_size && !by_key) return reports::record_count{};
+  std::vector<client::topic_partition> partitions;
+  std::vector<client::offset_range> logs;
+  for (const auto& each : found.partitions) {
+    if (each.error) return *each.error;
+    partitions.push_back({found.topic.name, each.partition.index});
+    logs.push_back({each.log_start, each.high_watermark});
+  }
+  std::vector<int64_t> kept_from;
+  if (by_age) {
+    const auto now = std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds{1};
+    const formats::place oldest{formats::place::kind::time, std::max<int64_t>(0, now - wanted.retention_ms)};
+    PESSOA_TRY(kept_from, reports::offsets_of_place(c.caller->cluster, oldest, partitions, logs,
+                                                    [&c] { return c.http.cancelled->load(); }));
+  }
+  client::partition_ranges ranges;
+  bool is_bound = false;
+  for (size_t i = 0; i < logs.size(); ++i) {
+    const auto& each = found.partitions[i];
+    const bool may_lose_any =
+        by_key
+        || (by_size
+            && (std::cmp_greater(each.bytes, wanted.retention_bytes) || each.local_start > each.log_start));
+    ranges[partitions[i]] = {logs[i].start, may_lose_any ? logs[i].end
+                                            : by_age     ? kept_from[i]
+                                                         : logs[i].start};
+    is_bound = is_bound || may_lose_any;
+  }
+  auto total = count_all(c.caller->cluster, std::move(ranges));
+  total.is_exact = total.is_exact && (!is_bound || total.records == 0);
+  return total;
+}
+
+// The fields of an answer to dryRun.
+client::result<program::json> preview_change(const call& c, const client::topic_description& found,
+                                             const client::topic_change& change) {
+  auto entries = found.topic.config;
+  PESSOA_TRY(const auto old, topic_config::from(entries));
+  for (const auto& [key, value] : change.config)
+    if (value.empty())
+      entries.erase(key);
+    else
+      entries[key] = value;
+  PESSOA_TRY(const auto wanted, topic_config::from(entries));
+  const auto before = old.entries();
+  auto changes = program::json::array();
+  for (const auto& [key, value] : wanted.entries())
+    if (change.config.contains(key) || value != before.at(key))
+      changes.push_back({{"name", key},
+                         {"old", setting_with_unit(key, before.at(key))},
+                         {"new", setting_with_unit(key, value)}});
+  PESSOA_TRY(const auto lost, count_given_up(c, found, old, wanted));
+  return program::json{{"changes", changes}, {"records", lost.records}, {"recordsExact", lost.is_exact}};
+}
+
 reply alter_topic(const call& c) {
-  PESSOA_TRY(const auto body, json_body::parse(c.http, {"partitions", "replicas", "config"}));
+  PESSOA_TRY(const auto body,
+             json_body::parse(c.http, {"partitions", "replicas", "config", "dryRun", "plan"}));
   PESSOA_TRY(const auto change, parse_topic_change(body, c.name()));
+  PESSOA_TRY(const auto confirmed, confirmation::parse(body));
   if (!change.partitions && !change.replicas && change.config.empty())
     return {ec::invalid_argument, "nothing to alter: give partitions, replicas or config"};
+  if (confirmed.is_dry_run || confirmed.has_plan()) {
+    PESSOA_TRY(const auto found, c.admin().describe_topic(c.name()));
+    PESSOA_TRY(const auto preview, preview_change(c, found, change));
+    // A retention goes on deleting, so its count may grow. But a change that was shown as harmless must still be so.
+    const auto facts =
+        program::json::array({found.topic.id, change.partitions.value_or(0), change.replicas.value_or(0),
+                              preview["changes"], preview["records"] != 0});
+    if (confirmed.is_outdated(facts)) return outdated_preview("the topic's settings or records have changed");
+    if (confirmed.is_dry_run) {
+      auto out = reports::topic_summary_as_json(found.topic);
+      out.update(preview);
+      out["plan"] = make_plan(facts);
+      return json_response(out);
+    }
+  }
   PESSOA_TRY(const auto altered, c.admin().alter_topic(change));
   c.caller->forget_topics();
   return json_response(reports::topic_summary_as_json(altered));
 }
 
 reply delete_topic(const call& c) {
+  if (const auto id = text_parameter(c.http, "id")) {
+    PESSOA_TRY(const auto found, c.admin().describe_topic(c.name()));
+    if (found.topic.id != *id)
+      return error_response(
+          409, ec::condition_failed,
+          joined("topic ", c.name(), " was deleted and created again, and the new one was not deleted"),
+          "look at the new topic first");
+  }
   PESSOA_CHECK(c.admin().delete_topic(c.name()));
   c.caller->forget_topics();
   return json_response({{"deleted", c.name()}});
@@ -168,24 +268,40 @@ reply delete_records(const call& c) {
             "the parameter before is missing: an offset, a time, or end for all records"};
   PESSOA_TRY(const auto before, reports::parse_place_now(*text));
   PESSOA_TRY(const auto indexes, partition_parameters(c.http));
+  PESSOA_TRY(const auto confirmed, confirmation::parse(c.http));
   PESSOA_TRY(const auto topic, c.caller->cluster.topic(c.name()));
   PESSOA_TRY(const auto partitions, reports::select_partitions({topic}, indexes));
   PESSOA_TRY(const auto reader, client::consumer::create(c.caller->cluster));
   PESSOA_TRY(const auto logs, reader.offsets_of(partitions));
-  const auto is_cancelled = [&] { return c.http.cancelled->load(); };
-  PESSOA_TRY(const auto starts,
-             reports::offsets_of_place(c.caller->cluster, before, partitions, logs, is_cancelled));
+  const auto facts = program::json::array({topic.id, *text, indexes, partitions.size()});
+  auto starts = confirmed.offsets;
+  if (!confirmed.has_plan()) {
+    const auto is_cancelled = [&] { return c.http.cancelled->load(); };
+    PESSOA_TRY(starts, reports::offsets_of_place(c.caller->cluster, before, partitions, logs, is_cancelled));
+  }
+  if (confirmed.is_outdated(facts) || starts.size() != partitions.size())
+    return outdated_preview("the topic was replaced, or has gained partitions");
   // All are checked first, so that a wrong offset deletes nothing.
   for (size_t i = 0; i < partitions.size(); ++i)
     if (starts[i] > logs[i].end)
       return {ec::offset_out_of_range,
               joined(partitions[i], " ends at ", logs[i].end, ", before ", starts[i])};
-  auto list = program::json::array();
+  program::json out{{"partitions", program::json::array()}};
+  client::partition_ranges ranges;
   for (size_t i = 0; i < partitions.size(); ++i) {
-    PESSOA_TRY(const auto start, c.admin().delete_records(partitions[i], starts[i]));
-    list.push_back({{"index", partitions[i].partition}, {"logStart", start}});
+    ranges[partitions[i]] = {logs[i].start, starts[i]};
+    auto start = std::max(logs[i].start, starts[i]);
+    if (!confirmed.is_dry_run) {
+      PESSOA_TRY(start, c.admin().delete_records(partitions[i], starts[i]));
+    }
+    out["partitions"].push_back({{"index", partitions[i].partition}, {"logStart", start}});
   }
-  return json_response({{"partitions", list}});
+  if (confirmed.is_dry_run) {
+    const auto count = count_all(c.caller->cluster, std::move(ranges));
+    out.update(
+        {{"records", count.records}, {"recordsExact", count.is_exact}, {"plan", make_plan(facts, starts)}});
+  }
+  return json_response(out);
 }
 
 } // namespace
@@ -196,7 +312,7 @@ void add_topic_routes(route_table& routes) {
   routes.push_back({"GET", "topics/{topic}", describe_topic, {"count"}});
   routes.push_back({"GET", "topics/{topic}/columns", describe_columns});
   routes.push_back({"PATCH", "topics/{topic}", alter_topic});
-  routes.push_back({"DELETE", "topics/{topic}", delete_topic});
+  routes.push_back({"DELETE", "topics/{topic}", delete_topic, {"id"}});
   routes.push_back({"DELETE", "topics/{topic}/records", delete_records, {"before", "partition"}});
 }
 

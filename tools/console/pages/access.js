@@ -14,7 +14,8 @@ const ruleCommand = (verb, rule) => pessoa('acl', verb, rule.principal.replace(/
 function createUser(done) {
   formDialog({
     title: 'Create a user', action: 'Create',
-    fields: [field('Name', input('name', {required: true}), 'A password is generated'), checkbox('admin', 'Administrator: may do everything')],
+    fields: [field('Name', input('name', {required: true, pattern: String.raw`\S(.*\S)?`, title: 'A name without blanks at its ends'}),
+      'A password is generated'), checkbox('admin', 'Administrator: may do everything')],
     command: ({name, admin}) => pessoa('user', 'create', name || 'NAME', admin && '--admin'),
     async submit({name, admin}) {
       const {password} = await send('POST', 'users', {name, admin: Boolean(admin)});

@@ -20,10 +20,15 @@ export function withQuery(base, query = {}) {
 
 export const apiUrl = (route, query) => withQuery('api/v1/' + route, query);
 
+// A browser would resolve a name of dots, such as the key "..". It goes into a header, and "-" takes its place.
+const DOT_NAME = /(?<=\/)\.\.?(?=\/|$)/;
+
 // `body` is sent as JSON, unless it is a Blob. Returns the response, or throws an ApiError.
 export async function request(method, route, {query, body, headers, signal} = {}) {
   const content = body === undefined || body instanceof Blob ? body : new Blob([JSON.stringify(body)], {type: 'application/json'});
-  const response = await fetch(apiUrl(route, query), {method, body: content, headers, signal}).catch(error => {
+  const dots = route.match(DOT_NAME)?.[0];
+  if (dots) headers = {...headers, 'Pessoa-Name': dots};
+  const response = await fetch(apiUrl(route.replace(DOT_NAME, '-'), query), {method, body: content, headers, signal}).catch(error => {
     if (signal?.aborted) throw error;
     throw new ApiError(0, {message: 'The console does not answer', hint: "check that 'pessoa console' is still running"});
   });
@@ -35,6 +40,12 @@ export async function request(method, route, {query, body, headers, signal} = {}
 
 export const send = async (method, route, body, query) => (await request(method, route, {body, query})).json();
 export const get = async (route, query, signal) => (await request('GET', route, {query, signal})).json();
+
+// For previewDialog(). The answer to a dry run, whose apply() sends the same request with that answer's plan.
+export async function dryRun(method, route, body, query) {
+  const answer = await send(method, route, {...body, dryRun: true}, query);
+  return {...answer, apply: () => send(method, route, {...body, plan: answer.plan}, query)};
+}
 
 // Yields the objects of a stream of JSON lines, several at a time.
 export async function* jsonLines(response) {

@@ -39,6 +39,8 @@ const SECTIONS = {
 
 const root = document.getElementById('app');
 const main = h('main'), navigation = h('nav', {'aria-label': 'Pages'});
+// The tabs of a browser share one login.
+const logins = new BroadcastChannel('logins');
 let session, leaving = new AbortController();
 
 const brand = () => h('div.brand', h('img', {src: 'icon.svg', alt: '', width: 26, height: 26}), 'Pessoa');
@@ -94,9 +96,17 @@ function showPage() {
   document.title = [names[0], section?.title, 'Pessoa'].filter(Boolean).join(' · ');
 }
 
+// Only a reload drops all that the pages have kept of the former user's answers.
+function changeLogin() {
+  logins.postMessage('changed');
+  location.reload();
+}
+
 function showFrame() {
-  // A reload also drops the samples and events that the former user has seen.
-  const logOut = () => send('DELETE', 'session').finally(() => location.reload());
+  const logOut = () => send('DELETE', 'session').finally(changeLogin);
+  // The filters and statements in the URL are the former user's.
+  if ((sessionStorage.getItem('user') ?? String(session.user)) !== String(session.user)) history.replaceState(null, '', '#/' + parseLocation().route);
+  sessionStorage.setItem('user', session.user);
   root.replaceChildren(
     button('Skip to the content', () => main.querySelector('h1').focus(), 'skip'),
     h('aside', h('div.masthead', brand(), session.readOnly && badge('read-only'), session.dev && badge('dev', 'info')), navigation,
@@ -115,13 +125,13 @@ function showFrame() {
 }
 
 function showLogin() {
-  if (root.querySelector('.login')) return;
-  leavePage();
-  onhashchange = null;
   const outcome = h('div');
   const onsubmit = event => {
     event.preventDefault();
-    send('POST', 'session', valuesOf(event.target)).then(start, error => update(outcome, problem({message: error.message})));
+    send('POST', 'session', valuesOf(event.target)).then(() => {
+      logins.postMessage('changed');
+      return start();
+    }, error => update(outcome, problem({message: error.message})));
   };
   root.replaceChildren(h('form.login.card', {onsubmit}, brand(), h('h1', 'Log in'), h('p', 'Use the name and password of a user of this cluster.'),
     field('User', input('user', {required: true, autocomplete: 'username'})),
@@ -139,6 +149,7 @@ async function start() {
   session.secured && !session.user ? showLogin() : showFrame();
 }
 
-addEventListener('login-needed', showLogin);
+addEventListener('login-needed', () => location.reload(), {once: true});
+logins.onmessage = () => location.reload();
 applyTheme();
 start();

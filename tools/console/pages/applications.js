@@ -2,16 +2,16 @@
 import {get, path, send} from './api.js';
 import {h} from './dom.js';
 import {BY_OFFSETS, bytes, count, dateTime, duration, hostName, pessoa, plural, recordCount} from './format.js';
-import {badge, button, card, commandLine, empty, formDialog, heading, link, live, notice, stat, stats, table, toast} from './widgets.js';
+import {badge, button, card, commandLine, empty, formDialog, heading, link, live, noneYet, notice, stat, stats, table, toast, withRecordLinks} from './widgets.js';
 
 const TRANSACTIONS_MAX = 500;
 
-const abortTransaction = (id, done) => formDialog({
+const abortTransaction = ({id, started}, done) => formDialog({
   title: 'Abort the transaction', action: 'Abort', danger: true,
-  fields: h('p', 'This discards the records and offsets of the transaction that ', h('code', id), ' has open now. Its producer gets an error.'),
+  fields: h('p', 'This discards the records and offsets of the transaction that ', h('code', id), ` began at ${dateTime(started)}. Its producer gets an error.`),
   command: () => pessoa('txn', 'abort', id.startsWith('-') ? `--transactional-id=${id}` : id, '--yes'),
   async submit() {
-    await send('POST', 'transactions/abort', {id});
+    await send('POST', 'transactions/abort', {id, started});
     toast('The transaction is aborted');
     done();
   },
@@ -40,7 +40,7 @@ export function transactionsPage({session, signal}) {
         '>Timeout': [each => duration(each.timeoutMs), each => each.timeoutMs],
         '>Producer': each => each.producerId,
         '>Epoch': each => each.producerEpoch,
-        '>': each => each.state === 'Ongoing' && !session.readOnly && button('Abort', () => abortTransaction(each.id, list.refresh), 'small.caution'),
+        '>': each => each.state === 'Ongoing' && !session.readOnly && button('Abort', () => abortTransaction(each, list.refresh), 'small.caution'),
       }, oldestOpenFirst, {slice: [0, TRANSACTIONS_MAX]})), commandLine('pessoa txn list')];
   });
   return [heading('Transactions', 'An open transaction holds up the readers of its partitions'), list];
@@ -54,13 +54,14 @@ const boundNote = tasks => tasks.some(task => task.lag > 0 && !task.lagExact) &&
 
 // The most urgent first, with the tone of the badge.
 const CONDITIONS = {failed: 'bad', lost: 'bad', stalled: 'bad', restarting: 'warn', unknown: 'warn', running: 'good', stopped: '', inactive: ''};
+export const conditionBadge = condition => badge(condition, CONDITIONS[condition]);
 const urgency = ({condition}) => Object.keys(CONDITIONS).indexOf(condition);
-const latestCause = cause => cause ? 'The latest case, which may have been resolved since: ' + cause : [];
-const statementText = text => h('pre.statement', text.trimEnd());
+const latestCause = cause => cause ? h('span', 'The latest case, which may have been resolved since: ', withRecordLinks(cause)) : [];
+export const statementText = text => h('pre.statement', text.trimEnd());
 
-function errorNotice({condition, lastError: {message, remedy, time, past, atStart, endedWorker, statement}}) {
+export function errorNotice({condition, lastError: {message, remedy, time, past, atStart, endedWorker, statement}}) {
   const event = atStart ? 'A worker could not start' : endedWorker ? 'An error ended a worker' : past ? 'A worker was stalled' : 'A worker keeps trying';
-  const details = [h('pre.message', message), !past && remedy && h('p', 'Try: ', remedy),
+  const details = [h('pre.message', withRecordLinks(message)), !past && remedy && h('p', 'Try: ', remedy),
     statement && [h('p', 'That worker had another statement:'), statementText(statement)]];
   return past ? h('details.past-error', h('summary', `Past error, at ${dateTime(time)}`), h('div.notice', h('strong', event), details))
     : h('div.notice.' + CONDITIONS[condition], h('strong', `${event}, at ${dateTime(time)}`), details);
@@ -79,7 +80,7 @@ function countTiles(counts) {
 function applicationCard(found) {
   const {application, condition, since, workers, statement, counts, problem, stages} = found;
   const summary = condition === 'stopped' ? `stopped on purpose at ${dateTime(since)}` : plural(workers, 'worker');
-  return card([application, badge(condition, CONDITIONS[condition])], h('small', summary),
+  return card([application, conditionBadge(condition)], h('small', summary),
     h('div.report',
       condition === 'lost' && notice('bad', 'A worker was killed or cut off, and none has taken over', 'Start the application again. It goes on from its last commit.'),
       problem && notice('warn', 'Part of this is unknown', problem),
@@ -95,15 +96,16 @@ function applicationCard(found) {
     commandLine(pessoa('streams', 'describe', application)));
 }
 
-export const streamsPage = ({signal}) => [
+export const streamsPage = ({session, signal}) => [
   heading('Streams', 'Applications that filter, aggregate and join records, exactly once'),
   live(signal, async () => {
     const {applications} = await get('streams', {}, signal);
     return applications.length ? applications.sort((a, b) => urgency(a) - urgency(b)).map(applicationCard) : card(null, null,
-      empty('streams', 'No stream applications', 'An application appears here after its first run.', 'pessoa streams run tally --from orders --count n --to totals'));
+      noneYet(session, 'streams', 'stream applications', 'An application appears here after its first run.',
+        'pessoa sql "INSERT INTO totals SELECT shop, count(*) AS n FROM orders GROUP BY shop"'));
   })];
 
-const lastError = error => error ? h('div.prose', error.message, h('small.block', error.remedy), h('small.block', dateTime(error.time))) : '–';
+const lastError = error => error ? h('div.prose', withRecordLinks(error.message), h('small.block', error.remedy), h('small.block', dateTime(error.time))) : '–';
 
 const connectorCard = ({name, type, workers, missingTopics, warnings = [], tasks}) => card([name, badge(type || 'not started')],
   h('small', plural(workers, 'worker')),
@@ -117,10 +119,10 @@ const connectorCard = ({name, type, workers, missingTopics, warnings = [], tasks
     'Last error': task => lastError(task.lastError),
   }, tasks), boundNote(tasks), commandLine(pessoa('connect', 'status', name)));
 
-export const connectorsPage = ({signal}) => [
+export const connectorsPage = ({session, signal}) => [
   heading('Connectors', 'Move records from and to files, databases and other systems'),
   live(signal, async () => {
     const {connectors} = await get('connectors', {}, signal);
     return connectors.length ? connectors.map(connectorCard) : card(null, null,
-      empty('connectors', 'No connectors', 'A connector appears here after its first run.', 'pessoa connect run connectors.toml'));
+      noneYet(session, 'connectors', 'connectors', 'A connector appears here after its first run.', 'pessoa connect run connectors.toml'));
   })];

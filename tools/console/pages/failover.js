@@ -43,13 +43,15 @@ function timeline(signal) {
 
 function loadPanel({load}, act) {
   const state = load?.state ?? 'stopped', verified = load && state === 'stopped' && !load.error;
-  const tone = number => !load ? '' : number ? 'bad' : 'good';
+  // A fault is certain when it is found, but its absence only when all records have been read again.
+  const faults = (label, number, meaning) => number > 0 ? stat(label, count(number), meaning, 'bad')
+    : verified ? stat(label, '0', 'all were read again', 'good')
+    : !load ? stat(label, '–', meaning) : load.error ? stat(label, 'Unknown', 'not verified', 'warn') : stat(label, '0', 'so far; not verified');
   return card(['Sample load', load && badge(state)],
     state === 'running' ? act('Stop and verify', 'DELETE', 'dev/load', 'small') : state === 'stopped' && act('Start load', 'POST', 'dev/load', 'primary.small'),
     stats(stat('Acknowledged', count(load?.acknowledged), load?.failed ? `${count(load.failed)} failed` : 'records, with acks=all'),
-      stat('Lost', count(load?.lost), verified ? 'all were read again' : 'acknowledged, but missing', tone(load?.lost)),
-      stat('Doubled', count(load?.doubled), 'stored more than once', tone(load?.doubled)),
-      stat('Longest pause', duration(load?.longestPauseMs), 'between acknowledgements')),
+      faults('Lost', load?.lost, 'acknowledged, but missing'), faults('Doubled', load?.doubled, 'stored more than once'),
+      stat('Longest pause', duration(load?.longestPauseMs), 'without an acknowledgement')),
     load?.error && notice('bad', load.error));
 }
 

@@ -5,6 +5,7 @@ export const plural = (number, noun) => `${count(number)} ${noun}${number === 1 
 // Offsets include transaction markers and aborted or compacted records, so a count by offsets is an upper bound.
 export const BY_OFFSETS = 'at most; counted by offsets';
 export const recordCount = (number, isExact) => (number > 0 && !isExact ? '≤ ' : '') + count(number);
+export const recordsText = (number, isExact) => (number > 0 && !isExact ? 'up to ' : '') + plural(number, 'record');
 export const sum = numbers => numbers.reduce((a, b) => a + b, 0);
 
 export function bytes(number) {
@@ -39,6 +40,10 @@ export function placeOf(text) {
       return !Number.isNaN(date.getTime()) && new Date(day).toISOString().startsWith(day) ? '@' + date.toISOString() : typed;
     });
 }
+
+// Where a range makes no sense, 06:30 is a time of today.
+export const singlePlaceOf = text => placeOf(text.trim().replace(/^(?=\d\d:\d\d(:\d\d)?$)/, '@').replace(/^@?(?=\d:\d\d$)/, '@0'));
+export const TIME_HELP = 'a time such as 06:30 (today), 2026-12-25 18:00 or @-1h (an hour ago)';
 
 export const clockTime = ms => new Date(ms).toLocaleTimeString('en-GB');
 

@@ -1,10 +1,11 @@
 // Consumer groups: their lag, their members, and a reset of their offsets.
-import {get, path, send} from './api.js';
+import {dryRun, get, path, send} from './api.js';
 import {detailedList} from './detailed_list.js';
 import {h, update} from './dom.js';
-import {BY_OFFSETS, count, hostName, pessoa, placeOf, plural, recordCount, seconds, sum} from './format.js';
+import {BY_OFFSETS, TIME_HELP, count, hostName, pessoa, plural, recordCount, seconds, singlePlaceOf, sum} from './format.js';
 import {lineChart} from './line_chart.js';
-import {badge, button, card, confirmDeletion, empty, field, formDialog, heading, input, link, live, notice, stat, stats, table, toast} from './widgets.js';
+import {badge, button, card, confirmDeletion, detailPage, empty, field, heading, input, link, live, noneYet, notice, openDialog, previewDialog, stat, stats,
+  table, toast} from './widgets.js';
 
 // A queue is a group without offsets. Its own page has its lag.
 const isQueue = group => group.protocolType === 'share';
@@ -56,41 +57,29 @@ export const groupsPage = page => [
       ...progressColumns(detailsOf),
     }),
     noMatch: () => empty('groups', 'No group matches', 'Try a shorter part of its id.'),
-    none: () => empty('groups', 'No consumer groups yet', 'A group appears when its first consumer subscribes.', 'pessoa consume orders -g billing'),
+    none: () => noneYet(page.session, 'groups', 'consumer groups', 'A group appears when its first consumer subscribes.', 'pessoa consume orders -g billing'),
   })];
 
-// The first submit only previews, and so does the first one after each edit.
-function resetOffsets(id, done) {
-  const preview = h('div.stack');
-  let previewed = false;
-  const changes = offsets => h('div.card.limited', table({
-    'Topic': each => each.topic, '>Partition': each => each.partition, '>Now': each => count(each.old), '>After': each => count(each.new),
-    '>Difference': each => (each.difference > 0 ? '+' : '') + count(each.difference),
-  }, offsets));
-  formDialog({
-    title: 'Reset the offsets', action: 'Preview',
-    fields: [h('div.row', field('To', input('to', {value: 'start', required: true}), 'start, end, an offset, -N, a time, or @-1h'),
-      field('Topic', input('topic', {placeholder: 'all of the group'}))), preview],
-    command: ({to, topic}) => groupCommand('seek', id, '--to', placeOf(to), topic && ['--topic', topic]),
-    oninput(go) {
-      previewed = false;
-      update(go, 'Preview');
-      update(preview);
-    },
-    async submit({to, topic}, go) {
-      const answer = await send('PUT', path`groups/${id}/offsets`, {to: placeOf(to), topics: topic ? [topic] : [], dryRun: !previewed});
-      if (answer.dryRun) {
-        previewed = true;
-        update(go, 'Reset offsets');
-        update(preview, changes(answer.offsets), answer.warnings.map(text => notice('warn', text)), answer.members > 0 && notice('warn', `The group has ${plural(answer.members, 'member')}`,
-          'Stop them first, or their commits would overwrite the new offsets.'));
-        return false;
-      }
-      toast('The offsets are reset');
-      done();
-    },
-  });
-}
+const offsetChanges = (offsets, before, after) => h('div.card.limited', table({
+  'Topic': each => each.topic, '>Partition': each => each.partition, ['>' + before]: each => count(each.old), ['>' + after]: each => count(each.new),
+  '>Difference': each => (each.difference > 0 ? '+' : '') + count(each.difference),
+}, offsets));
+
+const resetOffsets = (id, refresh) => previewDialog({
+  title: 'Reset the offsets', action: 'Reset offsets',
+  fields: h('div.row', field('To', input('to', {value: 'start', required: true}), `start, end, an offset, -N from the end, or ${TIME_HELP}`),
+    field('Topic', input('topic', {placeholder: 'all of the group'}))),
+  command: ({to, topic}) => groupCommand('seek', id, '--to', singlePlaceOf(to), topic && ['--topic', topic]),
+  async preview({to, topic}) {
+    const {offsets, warnings, members, apply} = await dryRun('PUT', path`groups/${id}/offsets`, {to: singlePlaceOf(to), topics: topic ? [topic] : []});
+    return {apply, content: [offsetChanges(offsets, 'Now', 'After'), warnings.map(text => notice('warn', text)),
+      members > 0 && notice('warn', `The group has ${plural(members, 'member')}`, 'Stop them first, or their commits would overwrite the new offsets.')]};
+  },
+  done({offsets}) {
+    openDialog('The offsets are reset', '', h('div.stack', h('p', 'The former offsets are kept nowhere else.'), offsetChanges(offsets, 'Before', 'Now')));
+    refresh();
+  },
+});
 
 function deleteGroup(id) {
   confirmDeletion({
@@ -136,8 +125,8 @@ export function groupPage({names: [id], session, signal}) {
       stat('State', group.state.replace(/.*Rebalance/, 'Rebalancing'), `epoch ${group.epoch}`)),
     group.warnings.length > 0 && notice('warn', 'The lag is incomplete', group.warnings)];
   }, 1000);
-  return [
+  return detailPage(
     heading([link('groups', 'Consumer groups'), h('i', ' / '), id], null, !session.readOnly
       && [button('Delete', () => deleteGroup(id), 'caution'), button('Reset offsets', () => resetOffsets(id, summary.refresh), 'primary')]),
-    summary, card('Lag over time', h('small', 'sampled while this page is open'), chart), tables];
+    summary, card('Lag over time', h('small', 'sampled while this page is open'), chart), tables);
 }

@@ -8,24 +8,29 @@ import {checkbox, field, formDialog, input, notice, openDialog, select, toast} f
 const IMPORT_BYTES_MAX = 16 << 20, SHOWN_RECORD_LENGTH_MAX = 2000;
 
 // The parameters of the route, from the values of encodingFields().
-const encodingOf = ({encode, subject, message, encodeKeys}) => ({encode: encode && (subject || 'true'), message, encodeKeys});
+export const encodingOf = ({encode, subject, message, encodeKeys}) => ({encode: encode && (subject || 'true'), message, encodeKeys});
 
-function encodingFlags(values) {
+export function encodingFlags(values) {
   const {encode, message, encodeKeys} = encodingOf(values);
   return [encode && (encode === 'true' ? '--encode' : `--encode=${encode}`), message && ['--message', message], encodeKeys && '--encode-keys'];
 }
 
-function encodingFields(topic) {
-  const details = h('fieldset.stack', {hidden: true, disabled: true}, h('div.row',
-    field('Subject', input('subject', {placeholder: `${topic}-value`}), 'Its newest version is used'),
+export function valueEncodingFields(topic, {encode = false, subject} = {}) {
+  const details = h('fieldset.stack', {hidden: !encode, disabled: !encode}, h('div.row',
+    field('Subject', input('subject', {value: subject, placeholder: `${topic}-value`}), 'Its newest version is used'),
     field('Message', input('message', {placeholder: 'the first'}), 'Of Protobuf')));
   const oninput = ({target}) => {
     details.hidden = details.disabled = !target.checked;
   };
-  return [h('div.row', checkbox('encode', 'Encode values by a schema', {oninput}), checkbox('encodeKeys', 'Encode keys', {value: 'true'})), details];
+  return [checkbox('encode', 'Encode values by a schema', {oninput, checked: encode}), details];
 }
 
-const produceCommand = (topic, record, flags) =>
+function encodingFields(topic) {
+  const [encode, details] = valueEncodingFields(topic);
+  return [h('div.row', encode, checkbox('encodeKeys', 'Encode keys', {value: 'true'})), details];
+}
+
+export const produceCommand = (topic, record, flags) =>
   `printf '%s\\n' ${shellWord(JSON.stringify(record))} | ${pessoa('produce', topic, '-f', 'json', flags)}`;
 
 async function store(topic, record, done, query) {

@@ -2,7 +2,9 @@
 import {ApiError, jsonLines, request} from './api.js';
 import {h, update} from './dom.js';
 import {count, duration, pessoa, plural} from './format.js';
-import {button, card, checkbox, commandLine, empty, field, heading, input, notice, openDialog, plainTable, problem, select as choice, valuesOf} from './widgets.js';
+import {viewList} from './views.js';
+import {button, card, checkbox, commandLine, empty, field, heading, input, notice, openDialog, plainTable, problem, select as choice, valuesOf,
+  withRecordLinks} from './widgets.js';
 
 // More would stall the browser. A computed number has at most 1,000 digits, so it is never cut.
 const CELL_LENGTH_MAX = 1100, COLUMNS_MAX = 100;
@@ -30,7 +32,7 @@ function resultView(result, ms) {
     truncated && notice('warn', `The result is cut after ${count(rows.length)} rows`, 'Narrow the query, or get all rows with the command below.'),
     columns.length > COLUMNS_MAX && notice('warn', `Only ${COLUMNS_MAX} of ${count(columns.length)} columns are shown`,
       'Name the columns, or get all with the command below.'),
-    badRecords > 0 && notice('warn', `Skipped ${plural(badRecords, 'bad record')}`, `The first is in ${result.firstBadRecord}`),
+    badRecords > 0 && notice('warn', `Skipped ${plural(badRecords, 'bad record')}`, h('span', 'The first is in ', withRecordLinks(result.firstBadRecord))),
     result.warnings.map(text => notice('warn', text)),
     result.notices.map(text => notice('', text)),
     card((truncated ? 'The first ' : '') + plural(rows.length, 'row'),
@@ -88,5 +90,10 @@ export function queryPage(page) {
         : problem(error instanceof ApiError ? error : {message: 'The connection to the console ended before the result'}));
     }
   };
-  return [heading('Query', 'SQL over topics: a SELECT, for up to 30 seconds and 1,000 rows'), form, outcome];
+  const ask = text => {
+    form.elements.statement.value = text;
+    form.requestSubmit();
+    form.scrollIntoView({block: 'nearest'});
+  };
+  return [heading('Query', 'SQL over topics: a SELECT, for up to 30 seconds and 1,000 rows'), form, outcome, viewList(page.signal, ask)];
 }

@@ -1,13 +1,14 @@
 // Queues: their lag, their records by state, and the retry of their dead letters.
-import {get, path, send} from './api.js';
+import {dryRun, get, path, send} from './api.js';
 import {detailedList} from './detailed_list.js';
 import {h, update} from './dom.js';
 import {BY_OFFSETS, count, dateTime, pessoa, plural, recordCount} from './format.js';
 import {lineChart} from './line_chart.js';
 import {pager, skipOf} from './topics.js';
-import {badge, button, card, commandLine, confirmDeletion, empty, formDialog, heading, link, live, notice, openDialog, stat, stats, table, toast} from './widgets.js';
+import {badge, button, card, commandLine, confirmDeletion, detailPage, empty, formDialog, heading, link, live, noneYet, notice, openDialog, previewDialog,
+  stat, stats, table, toast} from './widgets.js';
 
-const PAGE_SIZE = 100, DEAD_JOBS_SHOWN = 25, DEAD_JOBS_MAX_AGE_MS = 15000;
+const PAGE_SIZE = 100, DEAD_JOBS_SHOWN = 25;
 const LETTER_TOPIC = 'errors.deadletterqueue.topic.name';
 
 const lagOf = ({lag, lagExact}) => recordCount(lag, lagExact);
@@ -33,7 +34,7 @@ export const queuesPage = page => [
       ...numberColumns(['Held', 'Delayed', 'Dead', 'Expired', 'Workers'], detailsOf),
     }),
     noMatch: () => empty('queues', 'No queue matches', 'Try a shorter part of its name.'),
-    none: () => empty('queues', 'No queues yet', 'A queue appears when it is created, or gets its first worker.', 'pessoa queue work mail --from jobs -- ./send'),
+    none: () => noneYet(page.session, 'queues', 'queues', 'A queue appears when it is created, or gets its first worker.', 'pessoa queue work mail --from jobs -- ./send'),
   })];
 
 function showRetry({letterTopic, retried, expired, foreign, left}) {
@@ -50,11 +51,36 @@ function showRetry({letterTopic, retried, expired, foreign, left}) {
       }, expired))]));
 }
 
-const retryLetters = (name, done) => formDialog({
+const showDiscard = ({discarded, left}) => toast(`${plural(discarded, 'dead job')} discarded` + (left > 0 ? `, ${count(left)} left: discard again` : ''));
+const DISCARD_HELP = 'A discarded job no longer counts as dead, and no retry runs it. Its letter stays in its topic.';
+
+// `verb` is that of the route.
+async function previewAllLetters(name, verb, effect) {
+  const {left, more, apply} = await dryRun('POST', path`queues/${name}/${verb}`, {});
+  if (left === 0) return {content: notice('', 'No dead job has a letter now')};
+  return {apply, content: notice('warn', `This ${effect} ${more ? 'the oldest ' : ''}${plural(left, 'dead job')}`,
+    more ? 'Repeat it for the others, or use the command.' : 'Jobs that die from now on stay dead.')};
+}
+
+const retryLetters = (name, refresh) => previewDialog({
   title: 'Retry the dead letters', action: 'Retry',
-  fields: h('p', 'The records of all dead letters are delivered again, with a new count of deliveries. Each letter is put back only once, and stays in its topic.'),
+  fields: h('p', 'The records of the dead letters are delivered again, with a new count of deliveries. Each letter is put back only once, and stays in its topic.'),
   command: () => queueCommand('retry', name),
-  submit: () => send('POST', path`queues/${name}/retry`, {}).then(showRetry).finally(done),
+  preview: () => previewAllLetters(name, 'retry', 'retries'),
+  done(answer) {
+    showRetry(answer);
+    refresh();
+  },
+});
+
+const discardLetters = (name, refresh) => previewDialog({
+  title: 'Discard the dead jobs', action: 'Discard', danger: true, fields: h('p', DISCARD_HELP),
+  command: () => queueCommand('discard', name, '--all'),
+  preview: () => previewAllLetters(name, 'discard', 'discards'),
+  done(answer) {
+    showDiscard(answer);
+    refresh();
+  },
 });
 
 const retryLetter = (name, {letter, topic, partition, offset}, done) => formDialog({
@@ -64,14 +90,10 @@ const retryLetter = (name, {letter, topic, partition, offset}, done) => formDial
   submit: () => send('POST', path`queues/${name}/retry`, {letters: [letter]}).then(showRetry).finally(done),
 });
 
-// Without a letter, all of them.
-const discardLetters = (name, letter, done) => formDialog({
-  title: letter === null ? 'Discard the dead jobs' : `Discard letter ${letter}`, action: 'Discard', danger: true,
-  fields: h('p', 'A discarded job no longer counts as dead, and no retry runs it. Its letter stays in its topic.'),
-  command: () => queueCommand('discard', name, letter === null ? '--all' : ['--letter', letter]),
-  submit: () => send('POST', path`queues/${name}/discard`, letter === null ? {} : {letters: [letter]})
-    .then(({discarded, left}) => toast(`${plural(discarded, 'dead job')} discarded` + (left > 0 ? `, ${count(left)} left: discard again` : '')))
-    .finally(done),
+const discardLetter = (name, letter, done) => formDialog({
+  title: `Discard letter ${letter}`, action: 'Discard', danger: true, fields: h('p', DISCARD_HELP),
+  command: () => queueCommand('discard', name, '--letter', letter),
+  submit: () => send('POST', path`queues/${name}/discard`, {letters: [letter]}).then(showDiscard).finally(done),
 });
 
 const deleteQueue = name => confirmDeletion({
@@ -98,17 +120,21 @@ function queueStats(queue) {
     stat('Expired', count(queue.expired), 'removed before they were finished', alarm(queue.expired)));
 }
 
-// Listing reads the dead-letter topic, so a list is reused while the count of dead jobs stays the same.
+// Listing reads the dead-letter topic, so a list is reused until that topic or the count of dead jobs changes.
 function deadJobSource(page, name) {
   let known = null;
   return {
     forget: () => known = null,
     async read(queue) {
       if (!queue.config[LETTER_TOPIC] || queue.dead === 0) return known = null;
-      const from = Number(page.query.letter) || 0, key = `${queue.config[LETTER_TOPIC]} ${queue.dead} ${from}`;
-      if (known?.key === key && Date.now() < known.until) return known;
-      const found = await get(path`queues/${name}/dead`, {from, limit: DEAD_JOBS_SHOWN}, page.signal).catch(error => ({error}));
-      return known = {...found, from, key, until: Date.now() + DEAD_JOBS_MAX_AGE_MS};
+      try {
+        const from = Number(page.query.letter) || 0, {id, partitions: [log]} = await get(path`topics/${queue.config[LETTER_TOPIC]}`, {}, page.signal);
+        const key = [id, log.logStart, log.highWatermark, queue.dead, from].join();
+        if (known?.key !== key) known = {...await get(path`queues/${name}/dead`, {from, limit: DEAD_JOBS_SHOWN}, page.signal), from, key};
+        return known;
+      } catch (error) {
+        return {error};
+      }
     },
   };
 }
@@ -127,7 +153,7 @@ function deadJobs(page, name, {error, letterTopic, jobs, next, dead, from}, refr
       'Died': [job => [dateTime(job.diedMs).replace(/\.\d+$/, ''), h('small.block', `at delivery ${job.deliveries}`)], job => job.diedMs],
       'Reason': job => h('pre', job.reason),
       '': job => !page.session.readOnly && [button('Retry this', () => retryLetter(name, job, refresh), 'small'), ' ',
-        button('Discard', () => discardLetters(name, job.letter, refresh), 'small')],
+        button('Discard', () => discardLetter(name, job.letter, refresh), 'small')],
     }, jobs)),
     from === 0 && next === null && dead > jobs.length && h('p.placeholder', `${plural(dead - jobs.length, 'dead record')} without a letter in this topic.`),
     (from > 0 || next !== null) && h('footer.pager', from > 0 && button('Oldest', () => goTo(0), 'small'), next !== null && button('Newer', () => goTo(next), 'small'))];
@@ -136,7 +162,7 @@ function deadJobs(page, name, {error, letterTopic, jobs, next, dead, from}, refr
 function lettersCard(page, queue, found, refresh) {
   const topic = queue.config[LETTER_TOPIC];
   return card('Dead jobs', topic && !page.session.readOnly && h('div',
-    queue.dead > 0 && button('Discard all', () => discardLetters(queue.name, null, refresh)), ' ',
+    queue.dead > 0 && button('Discard all', () => discardLetters(queue.name, refresh)), ' ',
     button('Retry all', () => retryLetters(queue.name, refresh), 'primary')),
     found && deadJobs(page, queue.name, found, refresh),
     h('p.placeholder', topic ? [queue.dead === 0 && 'No job is dead now. ', 'All letters, also the retried ones, are in the topic ', link(path`topics/${topic}`, topic), '.']
@@ -172,10 +198,7 @@ export function queuePage(page) {
     summary.refresh();
   };
   const summary = live(signal, async () => {
-    const queue = await get(path`queues/${name}`, {}, signal).catch(error => {
-      if (error.status === 404) update(tables);
-      throw error;
-    });
+    const queue = await get(path`queues/${name}`, {}, signal);
     chart.add(queue.lag);
     update(tables, queuePartitions(page, queue, summary.refresh), queueSettings(queue), commandLine(queueCommand('describe', name)));
     return [queueStats(queue),
@@ -183,7 +206,7 @@ export function queuePage(page) {
       queue.letterRefusal && notice('warn', 'Dead jobs get no letters, and stay dying', `${queue.letterRefusal}; ${queue.letterRemedy}`),
       lettersCard(page, queue, await dead.read(queue), refreshDead)];
   });
-  return [
+  return detailPage(
     heading([link('queues', 'Queues'), h('i', ' / '), name], null, !session.readOnly && button('Delete', () => deleteQueue(name), 'caution')),
-    summary, card('Lag over time', h('small', 'sampled while this page is open'), chart), tables];
+    summary, card('Lag over time', h('small', 'sampled while this page is open'), chart), tables);
 }

@@ -65,6 +65,13 @@ function viewer(title, part, stored, decoded, fileName) {
   return box;
 }
 
+// A decoded record's whole value.
+export function wholeValue(record) {
+  const {value, valueSchemaId: id, valueError: error} = record;
+  if (typeof value !== 'string' || value === '' || error) return inlinePart(record, 'value');
+  return h('section.viewer', id && h('header', h('small', link(`schemas?id=${id}`, `Schema ${id}`))), h('pre', {tabindex: 0}, jsonView(value) ?? value));
+}
+
 const hasSchema = record => Boolean(record.keySchemaId || record.valueSchemaId || record.keySchemaGuid || record.valueSchemaGuid);
 export const isDecoded = record => hasSchema(record) && !record.keyError && !record.valueError;
 

@@ -3,8 +3,10 @@ import {ApiError, apiUrl, get, jsonLines, path, request} from './api.js';
 import {h, update} from './dom.js';
 import {bytes, count, dateTime, pessoa, placeOf, plural, shellWord} from './format.js';
 import {inlinePart, isDecoded, showRecord} from './record.js';
-import {button, card, commandLine, empty, field, input, link, loading, notice, problem, select, table, valuesOf} from './widgets.js';
+import {pager} from './topics.js';
+import {button, card, commandLine, empty, field, input, link, loading, notice, problem, select, table, valuesOf, withRecordLinks} from './widgets.js';
 
+// A page of the list has ROWS_MAX rows, and a tail keeps only that many.
 const ROWS_STEP = 100, ROWS_MAX = 1000, PREVIEW_BYTES = 4096, TAIL_INTERVAL_MS = 500, BLOCKED_SHOWN_MAX = 10;
 
 const newestFirst = (a, b) => b.timestamp - a.timestamp || b.offset - a.offset;
@@ -12,6 +14,7 @@ const newestFirst = (a, b) => b.timestamp - a.timestamp || b.offset - a.offset;
 // One reading of the topic. It calls `changed` whenever there is something new to show.
 class Reading {
   rows = [];
+  found = 0;
   scannedRecords = 0;
   scannedBytes = 0;
   remaining = 0;
@@ -53,8 +56,9 @@ class Reading {
       for (let found = 0; found < wanted;) {
         const answer = await get(this.route, {...this.query, onDeleted: 'skip', cursor: this.cursor, limit: wanted - found}, signal);
         found += answer.records.length;
-        const all = [...this.rows, ...answer.records];
-        this.rows = order ? all.sort(order).slice(0, ROWS_MAX) : all.slice(-ROWS_MAX);
+        this.rows = [...this.rows, ...answer.records];
+        if (order) this.rows.sort(order);
+        this.found = this.rows.length;
         this.scannedRecords += answer.scannedRecords;
         this.scannedBytes += answer.scannedBytes;
         this.remaining = answer.remaining;
@@ -82,6 +86,7 @@ class Reading {
         if (records.length > 0) this.heldBack = null;
         lines.filter(line => line.deleted).forEach(line => this.remarks.add(`The list has ${line.deleted.message}.`));
         this.countBad(bad.length, bad[0]?.badRecord);
+        this.found += records.length;
         this.rows = [...records.reverse(), ...this.rows].slice(0, ROWS_MAX);
       }
       return 'done';
@@ -90,25 +95,34 @@ class Reading {
   }
 }
 
-function filterForm({offset, partition, key, contains, header, where}, partitionCount, actions) {
-  const partitions = Array.from({length: partitionCount}, (_, index) => index);
+const ownZone = () => Intl.DateTimeFormat().resolvedOptions().timeZone;
+
+// A partition that the topic lacks stays chosen, so that the list says so.
+function partitionChoice(partitionCount, chosen) {
+  const partitions = Array.from({length: partitionCount}, (_, index) => String(index));
+  return select('partition', [['', 'All'], ...partitions, ...chosen && !partitions.includes(chosen) ? [chosen] : []], chosen);
+}
+
+function filterForm({offset, partition, key, contains, header, where, timeZone}, partitionCount, actions) {
   return h('form.filters',
     field('From', input('offset', {value: offset, placeholder: 'newest', list: 'offsets', title: 'start, an offset, -N from the end, a time, or FROM:TO'})),
     h('datalist', {id: 'offsets'}, Object.entries({'start': 'the oldest records', '-10': 'the last ten of each partition', '@-1h': 'an hour ago',
       [dateTime(Date.now()).slice(0, 10) + ' 09:00']: 'a time', '100:200': 'a range of offsets'}).map(([value, label]) => h('option', {value, label}))),
-    field('Partition', select('partition', [['', 'All'], ...partitions], partition)),
+    field('Partition', partitionChoice(partitionCount, partition)),
     field('Key', input('key', {value: key, placeholder: 'exact'})),
     field('Contains', input('contains', {value: contains, placeholder: 'in key or value'})),
     field('Header', input('header', {value: header, placeholder: 'name=value'})),
     h('div.wide', field('Where', input('where', {value: where, placeholder: "amount > 100 AND address.land = 'PT'", title: 'An SQL condition on JSON fields'}))),
+    timeZone && timeZone !== ownZone() && field('Time zone of Where', input('timeZone', {value: timeZone, placeholder: ownZone()})),
     h('div.actions', actions));
 }
 
-function statusText({state, rows, scannedRecords, scannedBytes, remaining}, searches, newest) {
-  if (state === 'tailing') return [h('span.pulse'), `Live, ${plural(rows.length, 'record')}`];
+function statusText({state, rows, found, scannedRecords, scannedBytes, remaining}, searches, newest) {
+  const kept = found > rows.length && h('small', `the newest ${count(rows.length)} are listed`);
+  if (state === 'tailing') return [h('span.pulse'), `Live, ${plural(found, 'record')}`, kept];
   const searched = searches && scannedRecords > 0 ? ` in ${count(scannedRecords)} searched (${bytes(scannedBytes)})` : '';
   return [state === 'reading' && h('progress', {value: scannedRecords, max: scannedRecords + remaining || 1, 'aria-label': 'Progress'}),
-    `${state === 'cancelled' ? 'Stopped: ' : ''}${plural(rows.length, 'record')}${searched}`,
+    `${state === 'cancelled' ? 'Stopped: ' : ''}${plural(found, 'record')}${searched}`, kept,
     newest && rows.length > 0 && h('small', 'the newest of each partition')];
 }
 
@@ -126,7 +140,7 @@ function omissions({blocked, heldBack, badRecords, firstBadRecord, remarks, rows
       blocked.length > BLOCKED_SHOWN_MAX ? `Records also wait in ${plural(blocked.length - BLOCKED_SHOWN_MAX, 'other partition')}.` : [],
       h('span', 'They can be read when it has ended. ', link('transactions', 'Show the transactions'))),
     badRecords > 0 && notice('warn', `The ${query.where ? 'condition' : 'search'} failed on ${plural(badRecords, 'bad record')}`,
-      'The list and the exports leave such records out.', `The first is in ${firstBadRecord}`),
+      'The list and the exports leave such records out.', h('span', 'The first is in ', withRecordLinks(firstBadRecord))),
     reasons.length > 0 && notice('warn', `${plural(reasons.length, 'record')} of the list cannot be decoded`, 'The list shows the bytes.',
       `The first reason: ${reasons[0]}`),
     [...remarks].map(text => notice('warn', text))];
@@ -146,11 +160,11 @@ function noRecords(reading, topic, isFiltered) {
   return empty('topics', 'No records yet', 'Write the first one with Produce, or from a terminal.', `echo hello | ${pessoa('produce', topic.name)}`);
 }
 
-// The element's refresh() reads again, and its setTopic() takes a newer description.
+// The element's refresh() reads again, its stop() ends that, and its setTopic() takes a newer description.
 export function recordsTab(page, topic) {
   const route = path`topics/${topic.name}/records`, results = h('div.stack');
   const form = filterForm(page.query, topic.partitions.length, [h('button.primary', 'Search'), button('Tail', () => begin({tail: true}))]);
-  let reading, newestWanted = ROWS_STEP;
+  let reading, skip = 0, newestWanted; // the last is for each partition
 
   const recordTable = rows => table({
     'Time': [record => button(dateTime(record.timestamp), null, 'link', {'aria-label': `Open partition ${record.partition}, offset ${record.offset}`}),
@@ -160,41 +174,52 @@ export function recordsTab(page, topic) {
     'Key': record => h('div.clip.key', inlinePart(record, 'key')),
     'Value': record => h('div.clip.value', inlinePart(record, 'value')),
     '>Size': [record => bytes(record.valueBytes), record => record.valueBytes],
-  }, rows, {rowAttributes: record => ({class: 'clickable', onclick: () => showRecord(page, record, box.refresh)})});
+  }, rows, {slice: [skip, skip + ROWS_MAX], rowAttributes: record => ({class: 'clickable', onclick: () => showRecord(page, record, box.refresh)})});
 
-  const hasOlder = rows => topic.partitions.some(({index, logStart}) => rows.findLast(record => record.partition === index)?.offset > logStart);
+  // How many partitions may have records before the newest ones in `rows`.
+  const countWithOlder = rows => [...Map.groupBy(rows, record => record.partition)].filter(([index, own]) =>
+    own.length >= newestWanted && own.every(record => record.offset > (topic.partitions[index]?.logStart ?? 0))).length;
 
   function render(filters, {searches, newest, tail}) {
     const {state, rows} = reading, busy = state === 'reading' || state === 'tailing';
-    const canGoOn = newest ? newestWanted < ROWS_MAX && hasOlder(rows) : !tail && (state === 'paused' || state === 'cancelled');
+    const canGoOn = newest ? countWithOlder(rows) > 0 : !tail && (state === 'paused' || state === 'cancelled');
     const streamed = {...filters, onBadRecord: 'skip'}, offset = placeOf(page.query.offset ?? ''), decodes = rows.some(isDecoded);
     const exportLink = (label, options) => h('a.button.small.quiet', {href: apiUrl(route, {...streamed, offset, ...options}), download: true,
       title: 'All records that match the filters'}, label);
-    const showMore = () => {
-      if (!newest) return reading.read(ROWS_STEP);
-      newestWanted = Math.min(ROWS_MAX, newestWanted * 4);
-      begin({});
+    const goTo = next => {
+      skip = next;
+      reading.changed();
+    };
+    const showMore = async () => {
+      if (newest) return begin({more: newestWanted + Math.min(3 * newestWanted, Math.ceil(ROWS_MAX / countWithOlder(rows)))});
+      const extended = reading;
+      await extended.read(ROWS_STEP);
+      if (extended === reading && extended.rows.length > rows.length) goTo(rows.length - rows.length % ROWS_MAX);
     };
     update(results, h('div', state === 'failed' && problem(reading.error)), h('div.stack', omissions(reading)),
       card(statusText(reading, searches, newest), [busy && button(tail ? 'Stop' : 'Cancel', () => reading.cancel(), 'small'),
         exportLink('Export JSON', {format: 'jsonl', decode: searches, keepBytes: searches}),
         decodes && exportLink('Export decoded', {format: 'jsonl'}), exportLink('Export CSV', {format: 'csv'})],
       rows.length ? h('div.records', recordTable(rows)) : noRecords(reading, topic, searches || page.query.offset || page.query.partition),
+      rows.length > ROWS_MAX && pager(skip, ROWS_MAX, rows.length, goTo),
       !busy && canGoOn && h('footer.pager', button(state === 'cancelled' ? 'Continue' : 'More', showMore, 'small'))),
       commandLine(searches ? `curl ${shellWord(`${location.origin}/${apiUrl(route, tail ? {...streamed, follow: true} : filters)}`)}`
         : pessoa('consume', topic.name, '-o', filters.offset, filters.partition && ['-p', filters.partition], !tail && '-e', '-f', 'json', decodes && '--decode')));
   }
 
-  function begin({tail}) {
+  function begin({tail, more}) {
     reading?.cancel();
     const values = valuesOf(form), searches = Boolean(values.key || values.contains || values.header || values.where);
     const newest = !values.offset && !searches && !tail;
-    const perPartition = Math.ceil(newestWanted / (values.partition ? 1 : topic.partitions.length));
-    const filters = {...values, offset: tail ? 'end' : newest ? `-${perPartition}` : placeOf(values.offset) || 'start',
-      timeZone: values.where && Intl.DateTimeFormat().resolvedOptions().timeZone, decode: true};
-    page.setQuery({...values, tail});
+    const partitionCount = values.partition ? 1 : topic.partitions.length;
+    newestWanted = more ?? Math.ceil(ROWS_STEP / partitionCount);
+    skip = 0;
+    // The URL has times with their zone, so that it means the same in every browser.
+    const zoned = {...values, offset: placeOf(values.offset), timeZone: values.where && (values.timeZone || ownZone())};
+    const filters = {...zoned, offset: tail ? 'end' : newest ? `-${newestWanted}` : zoned.offset || 'start', decode: true};
+    page.setQuery({...zoned, tail});
     const current = reading = new Reading(route, filters, page.signal, () => current === reading && render(filters, {searches, newest, tail}));
-    tail ? current.tail() : newest ? current.read(ROWS_MAX + topic.partitions.length, newestFirst) : current.read(ROWS_STEP);
+    tail ? current.tail() : newest ? current.read(newestWanted * partitionCount + ROWS_MAX, newestFirst) : current.read(ROWS_STEP);
   }
 
   form.onsubmit = event => {
@@ -203,7 +228,12 @@ export function recordsTab(page, topic) {
   };
   const box = h('div.stack', form, results);
   box.refresh = () => reading.state === 'tailing' || begin({});
-  box.setTopic = fresh => topic = fresh;
+  box.stop = () => reading.cancel();
+  box.setTopic = fresh => {
+    const choice = form.elements.partition;
+    if (fresh.partitions.length !== topic.partitions.length) choice.replaceWith(partitionChoice(fresh.partitions.length, choice.value));
+    topic = fresh;
+  };
   begin({tail: page.query.tail === 'true'});
   return box;
 }

@@ -2,7 +2,7 @@
 import {path} from './api.js';
 import {h} from './dom.js';
 import {count} from './format.js';
-import {badge, card, commandLine, link, notice} from './widgets.js';
+import {badge, card, commandLine, link, notice, withRecordLinks} from './widgets.js';
 
 const TONES = {failed: 'bad', unknown: 'warn', hidden: '', warning: 'warn'};
 // Of each severity and part, so that many findings of one kind hide no other kind.
@@ -32,17 +32,19 @@ function byKind(findings) {
   return [...kinds.values()];
 }
 
+// Neighbours with the same remedy share it.
+const messages = findings => findings.map(({message, remedy}, i) =>
+  h('p', withRecordLinks(message), remedy && remedy !== findings[i + 1]?.remedy && h('small.block', `Remedy: ${remedy}`)));
+
 // Findings with the same command share a row.
+const byCommand = findings => [...Map.groupBy(findings, each => each.command)];
+
 function kindRows(findings) {
-  const [{severity, part}] = findings, shown = findings.slice(0, SHOWN_MAX), rest = findings.length - shown.length;
-  const commands = [...new Set(shown.map(each => each.command))];
-  return commands.map(command => {
-    const own = shown.filter(each => each.command === command);
-    return h('li', badge(severity, TONES[severity]),
-      h('div', own.map(each => h('p', each.message, each.remedy && h('small', ` Remedy: ${each.remedy}`))), command && commandLine(command),
-        rest > 0 && command === commands.at(-1) && h('small', `and ${count(rest)} more of this kind`)),
-      h('span', pageLink(part, own[0].name)));
-  });
+  const [{severity, part}] = findings, rows = byCommand(findings.slice(0, SHOWN_MAX)), rest = findings.slice(SHOWN_MAX);
+  const others = rest.length > 0 && h('details', h('summary', h('small', `and ${count(rest.length)} more of this kind`)),
+    h('ul.findings', byCommand(rest).map(([command, own]) => h('li', messages(own), command && commandLine(command)))));
+  return rows.map(([command, own], i) => h('li', badge(severity, TONES[severity]),
+    h('div', messages(own), command && commandLine(command), i === rows.length - 1 && others), h('span', pageLink(part, own[0].name))));
 }
 
 function title({ok, parts}) {

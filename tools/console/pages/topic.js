@@ -1,40 +1,47 @@
 // One topic: its records, columns, partitions, consumers and settings.
-import {get, path, send} from './api.js';
+import {dryRun, get, path, send} from './api.js';
 import {columnsTab} from './columns.js';
 import {h} from './dom.js';
-import {BY_OFFSETS, bytes, count, pessoa, placeOf, plural, recordCount, sum} from './format.js';
+import {BY_OFFSETS, TIME_HELP, bytes, count, pessoa, plural, recordCount, recordsText, singlePlaceOf, sum} from './format.js';
 import {consumersTab} from './groups.js';
 import {keysTab} from './keys.js';
 import {mirrorNotice} from './mirrors.js';
 import {importRecords, produceRecord} from './produce.js';
 import {recordsTab} from './records.js';
 import {isMirrored, numberOrNothing, pager, skipOf} from './topics.js';
-import {badge, button, card, confirmDeletion, field, formDialog, heading, input, link, live, stat, stats, table, toast} from './widgets.js';
+import {badge, button, card, confirmDeletion, detailPage, field, formDialog, heading, input, link, live, notice, previewDialog, stat, stats, table, toast} from './widgets.js';
 
 const PAGE_SIZE = 100;
 
-function deleteTopic(name) {
+function deleteTopic({name, id}) {
   confirmDeletion({
     title: 'Delete the topic', name, warning: 'This deletes the topic and all its records. It cannot be undone.',
     command: () => pessoa('topic', 'delete', name, '--yes'),
     async submit() {
-      await send('DELETE', path`topics/${name}`);
+      await send('DELETE', path`topics/${name}`, undefined, {id});
       toast(`Topic ${name} is deleted`);
       location.hash = '#/topics';
     },
   });
 }
 
-function purgeTopic(name, done) {
+function purgeTopic(name, refresh) {
   const route = path`topics/${name}/records`;
-  confirmDeletion({
-    title: 'Delete records', name, warning: 'This deletes the older records of every partition. The topic and its settings stay.',
-    fields: field('Before', input('before', {value: 'end', required: true}), 'end for all records, an offset, or a time such as @-1h'),
-    command: ({before}) => `curl -X DELETE '${location.origin}/api/v1/${route}?${new URLSearchParams({before: placeOf(before)})}'`,
-    async submit({before}) {
-      await send('DELETE', route, undefined, {before: placeOf(before)});
-      toast('The records are deleted');
-      done();
+  previewDialog({
+    title: 'Delete records', action: 'Delete', danger: true,
+    fields: [h('p', 'This deletes the older records of every partition. The topic and its settings stay.'),
+      field('Before', input('before', {value: 'end', required: true}), `end for all records, an offset, or ${TIME_HELP}`)],
+    command: ({before}) => `curl -X DELETE '${location.origin}/api/v1/${route}?${new URLSearchParams({before: singlePlaceOf(before)})}'`,
+    async preview({before}) {
+      const {records, recordsExact, partitions, apply} = await dryRun('DELETE', route, {}, {before: singlePlaceOf(before)});
+      if (records === 0) return {content: notice('', 'This deletes 0 records', 'No record lies before that place.')};
+      const amount = recordsText(records, recordsExact);
+      return {name, apply: () => apply().then(() => amount), content: [notice('warn', `This deletes ${amount}`, 'It cannot be undone.'),
+        h('div.card.limited', table({'>Partition': each => each.index, '>New start': each => count(each.logStart)}, partitions))]};
+    },
+    done(amount) {
+      toast(`Deleted ${amount}`);
+      refresh();
     },
   });
 }
@@ -52,14 +59,17 @@ function resizeTopic(topic, done) {
   });
 }
 
-function editSetting(name, setting, done) {
-  formDialog({
-    title: setting.name, action: 'Save',
-    fields: [h('p', setting.about), field('Value', input('value', {value: setting.value}), 'Leave it empty to restore the default')],
-    command: ({value}) => pessoa('topic', 'alter', name, '-c', `${setting.name}=${value}`),
-    submit: ({value}) => send('PATCH', path`topics/${name}`, {config: {[setting.name]: value}}).then(done),
-  });
-}
+const editSetting = (name, setting, done) => previewDialog({
+  title: setting.name, action: 'Save', done,
+  fields: [h('p', setting.about), field('Value', input('value', {value: setting.value}), 'Leave it empty to restore the default')],
+  command: ({value}) => pessoa('topic', 'alter', name, '-c', `${setting.name}=${value}`),
+  async preview({value}) {
+    const {changes, records, recordsExact, apply} = await dryRun('PATCH', path`topics/${name}`, {config: {[setting.name]: value}});
+    return {apply, name: records > 0 && name, content: [
+      changes.map(each => h('p', h('code', each.name), ' goes from ', h('code', each.old || 'nothing'), ' to ', h('code', each.new || 'nothing'), '.')),
+      records > 0 && notice('warn', `This deletes ${recordsText(records, recordsExact)}`, 'Others follow as the setting applies to them. It cannot be undone.')]};
+  },
+});
 
 const known = number => number < 0 ? null : number;
 const evictedOf = partitions => sum(partitions.map(p => (p.localStart ?? p.logStart) - p.logStart));
@@ -91,7 +101,7 @@ function settingsTab(page, topic, refresh) {
       '>': setting => writable && button('Edit', () => editSetting(topic.name, setting, refresh), 'quiet.small', {'aria-label': `Edit ${setting.name}`}),
     }, topic.settings)),
     writable && card('Delete', [button('Delete records', () => purgeTopic(topic.name, refresh), 'caution'),
-      button('Delete topic', () => deleteTopic(topic.name), 'caution')])];
+      button('Delete topic', () => deleteTopic(topic), 'caution')])];
 }
 
 function topicStats({name: topic, partitions, wantedReplicas, settings, records, recordsExact, owner}) {
@@ -117,7 +127,7 @@ function topicLoader(name, signal) {
   const extent = topic => topic.partitions.map(p => `${p.logStart}-${p.highWatermark}`).join();
   return async () => {
     const topic = counted && await get(path`topics/${name}`, {}, signal);
-    if (!topic || (counted.recordsExact && extent(topic) !== extent(counted))) {
+    if (!topic || topic.id !== counted.id || (counted.recordsExact && extent(topic) !== extent(counted))) {
       return counted = await get(path`topics/${name}`, {count: true}, signal);
     }
     if (counted.recordsExact) return {...topic, records: counted.records, recordsExact: true};
@@ -135,10 +145,14 @@ export function topicPage(page) {
   const holder = h('div', tab === 'consumers' && consumersTab(name, page.signal), tab === 'columns' && columnsTab(name, page.signal),
     tab === 'keys' && keysTab(page, name));
   const loadTopic = topicLoader(name, page.signal);
-  let records;
+  let records, recordsOf;
   const summary = live(page.signal, async () => {
     const topic = await loadTopic();
-    if (tab === 'records' && !records) holder.append(records = recordsTab(page, topic));
+    if (tab === 'records' && recordsOf !== topic.id) {
+      records?.stop();
+      holder.replaceChildren(records = recordsTab(page, topic));
+      recordsOf = topic.id;
+    }
     records?.setTopic(topic);
     const mirror = isMirrored(topic) && await mirrorNotice(name, page.signal);
     return [mirror, topicStats(topic), tabs(topic), details?.(page, topic, summary.refresh)];
@@ -147,8 +161,8 @@ export function topicPage(page) {
     summary.refresh();
     records?.refresh();
   };
-  return [
+  return detailPage(
     heading([link('topics', 'Topics'), h('i', ' / '), name], null, !page.session.readOnly
       && [button('Import', () => importRecords(name, produced)), button('Produce', () => produceRecord(name, produced), 'primary')]),
-    summary, holder];
+    summary, holder);
 }

@@ -2,7 +2,7 @@
 import {get, path, send} from './api.js';
 import {h} from './dom.js';
 import {bytes, count, pessoa, plural} from './format.js';
-import {badge, button, card, checkbox, empty, field, formDialog, heading, input, isSorted, link, live, notice, table, toast} from './widgets.js';
+import {badge, button, card, checkbox, empty, field, formDialog, heading, input, isSorted, link, live, noneYet, notice, table, toast} from './widgets.js';
 
 const PAGE_SIZE = 50, SORTED_TOPICS_MAX = 10000;
 
@@ -70,7 +70,7 @@ export function topicsPage(page) {
     const hiddenNote = hidden > 0 && h('small', `Not shown: ${plural(hidden, 'internal topic')}`);
     if (total === 0) {
       return [card(null, null, page.query.search ? empty('topics', 'No topic matches', 'Try a shorter part of its name.')
-        : empty('topics', 'No topics yet', 'A topic is an ordered, replicated log of records.', 'pessoa topic create orders')), hiddenNote];
+        : noneYet(page.session, 'topics', 'topics', 'A topic is an ordered, replicated log of records.', 'pessoa topic create orders')), hiddenNote];
     }
     return [card(null, null, table(columns, topics, {slice: hasAll ? [skip, skip + PAGE_SIZE] : [], onsort: () => change({})}),
       pager(skip, PAGE_SIZE, hasAll ? topics.length : total, next => change({skip: next}))), hiddenNote,

@@ -114,6 +114,10 @@ export const copyButton = text => navigator.clipboard != null && button('Copy', 
 export const commandLine = text => h('div.command', h('code', text), copyButton(text));
 
 export const empty = (symbol, title, text, command) => h('div.empty', icon(symbol), h('h3', title), h('p', text), command && commandLine(command));
+// For a list without rows. On a secured cluster a list leaves out what its user may not see.
+export const noneYet = (session, symbol, things, text, command) => session.secured
+  ? empty(symbol, `No ${things} that you may see`, 'Either there are none, or no rule lets you describe them. An administrator can add a rule.', command)
+  : empty(symbol, `No ${things} yet`, text, command);
 export const loading = () => h('div.loading', {role: 'status', 'aria-label': 'Loading'}, h('i'), h('i'), h('i'));
 export const notice = (tone, title, ...lines) =>
   h('div.notice.' + tone, {role: tone === 'bad' ? 'alert' : null}, h('strong', title), lines.flat().map(line => h('p', line)));
@@ -149,16 +153,13 @@ export function showWarnings({warnings}) {
 }
 
 // A form that shows its command as it is filled in. It stays open if `submit` throws, or returns false.
-export function formDialog({title, fields, action, danger, command, submit, oninput, style = ''}) {
+export function formDialog({title, fields, action, danger, command, submit, style = ''}) {
   const outcome = h('div'), shown = h('div');
   const go = h(danger ? 'button.danger' : 'button.primary', action);
   const cancel = button('Cancel', () => dialog.close());
   const form = h('form', fields, shown, outcome, h('footer', cancel, go));
   const showCommand = () => update(shown, command && commandLine(command(valuesOf(form))));
-  form.oninput = () => {
-    showCommand();
-    oninput?.(go);
-  };
+  form.oninput = showCommand;
   // A request that is on its way cannot be taken back.
   const setBusy = isBusy => {
     go.ariaBusy = isBusy ? 'true' : null;
@@ -170,7 +171,7 @@ export function formDialog({title, fields, action, danger, command, submit, onin
     setBusy(true);
     update(outcome);
     try {
-      if (await submit(valuesOf(form), go) !== false) dialog.close();
+      if (await submit(valuesOf(form)) !== false) dialog.close();
     } catch (error) {
       if (dialog.open) update(outcome, problem(error));
       else openDialog(title, '', problem(error));
@@ -181,22 +182,84 @@ export function formDialog({title, fields, action, danger, command, submit, onin
   const dialog = openDialog(title, style, form);
 }
 
-// The user has to type the name.
-export function confirmDeletion({title, name, warning, fields = [], command, submit}) {
+// A name's outer blanks cannot be seen, so they need not be typed.
+function nameField(name) {
   const typed = input('confirmation', {required: true});
-  typed.oninput = () => typed.setCustomValidity(typed.value === name ? '' : 'This is not the name');
-  formDialog({title, action: 'Delete', danger: true, command, submit,
-    fields: [h('p', warning), fields, field(['Type ', h('code', name), ' to confirm'], typed)]});
+  typed.oninput = () => typed.setCustomValidity(typed.value.trim() === name.trim() ? '' : 'This is not the name');
+  if (name.trim() === '') typed.required = false;
+  return field(['Type ', h('code', name), ' to confirm'], typed);
+}
+
+// The user has to type the name.
+export const confirmDeletion = ({title, name, warning, command, submit}) =>
+  formDialog({title, action: 'Delete', danger: true, command, submit, fields: [h('p', warning), nameField(name)]});
+
+// A change whose effect depends on the cluster's state. `preview` gets the values of the fields, and returns {content, apply, name}:
+// the effect, the function that brings about exactly that, and a name that the user has to type first. Without `apply` there is
+// nothing to confirm. The preview and its confirmation are two forms, so Enter in a field never confirms, and an edit removes the second.
+export function previewDialog({title, fields, action, danger, command, preview, done}) {
+  const shown = h('div'), outcome = h('div'), result = h('div');
+  const ask = h('button', 'Preview'), cancel = button('Cancel', () => dialog.close());
+  const footer = h('footer', cancel, ask), form = h('form', fields, shown, footer);
+  let edition = 0;
+  const withdraw = () => {
+    edition++;
+    ask.ariaBusy = null;
+    result.replaceChildren();
+    update(outcome);
+    update(shown, commandLine(command(valuesOf(form))));
+  };
+  function confirmation({content, apply, name}) {
+    // The second click of a double click on Preview may land here.
+    const onclick = event => {
+      if (event.detail > 1) event.preventDefault();
+    };
+    const go = h(danger || name ? 'button.danger' : 'button.primary', {onclick}, action);
+    const onsubmit = async event => {
+      event.preventDefault();
+      if (go.ariaBusy) return;
+      go.ariaBusy = 'true';
+      form.inert = true;
+      try {
+        const answer = await apply();
+        dialog.close();
+        done(answer);
+      } catch (error) {
+        withdraw();
+        if (dialog.open) update(outcome, problem(error));
+        else openDialog(title, '', problem(error));
+      }
+      form.inert = false;
+    };
+    return h('form.preview', {onsubmit}, content, apply && [name && nameField(name), h('footer', go)]);
+  }
+  form.oninput = withdraw;
+  form.onsubmit = async event => {
+    event.preventDefault();
+    withdraw();
+    const asked = edition;
+    ask.ariaBusy = 'true';
+    const show = await preview(valuesOf(form)).then(found => () => result.append(confirmation(found)), error => () => update(outcome, problem(error)));
+    if (asked !== edition) return;
+    ask.ariaBusy = null;
+    show();
+  };
+  withdraw();
+  const dialog = openDialog(title, '', h('div.stack', form, outcome, result));
+  if (!form.querySelector('input')) form.requestSubmit();
 }
 
 const sleep = ms => new Promise(resolve => setTimeout(resolve, ms));
 
 // An element that shows what `load` returns, again every `interval` ms while its page is open and visible. After an
-// error the last content stays below the message. Its refresh() loads at once.
+// error the last content stays below the message. Its refresh() loads at once. Its `dependents` are elements that are hidden while
+// its subject does not exist.
 export function live(signal, load, interval = 2000) {
   const message = h('div'), content = h('div.stack', loading());
   const box = h('div.live', message, content);
   let newest = 0;
+  box.dependents = [];
+  const setGone = isGone => box.dependents.forEach(each => each.classList.toggle('gone', isGone));
   box.refresh = async () => {
     const turn = ++newest;
     // For a partial result. False: a newer load has begun.
@@ -207,16 +270,31 @@ export function live(signal, load, interval = 2000) {
     try {
       show(await load(show));
       update(message);
+      setGone(false);
     } catch (error) {
       if (signal.aborted) return;
       if (error.status === undefined) reportError(error); // a bug, not an answer
       if (content.querySelector('.loading') || error.status === 404) update(content);
+      if (error.status === 404) setGone(true);
       update(message, problem(error));
     }
   };
   repeat(signal, () => box.refresh(), interval);
   return box;
 }
+
+// The page of one topic, group or queue. Its buttons and `rest` are gone when `summary`, a live(), no longer finds it.
+export function detailPage(title, summary, ...rest) {
+  summary.dependents = [title.querySelector('.actions'), ...rest];
+  return [title, summary, rest];
+}
+
+// A message in which each "topic T, partition P, offset O" leads to that record.
+export const withRecordLinks = text => text.split(/(topic [\w.-]+, partition \d+, offset \d+)/).map((piece, i) => {
+  if (i % 2 === 0) return piece;
+  const [, topic, partition, offset] = piece.match(/^topic (.+), partition (\d+), offset (\d+)$/);
+  return link(`topics/${topic}?partition=${partition}&offset=${offset}`, piece);
+});
 
 // Calls `action` now, and then at intervals while the page is visible.
 export async function repeat(signal, action, interval) {
