@@ -1,4 +1,5 @@
 """The pages with Protobuf and JSON Schema, another registry, evicted records, and PostgreSQL."""
+import re
 import unittest
 from pathlib import Path
 
@@ -106,8 +107,8 @@ class Captured(BrowserWorld):
         self.until(lambda: server.sql("postgres", "TABLE copy"), "the copy")
         browser.visit("connectors")
         browser.wait(lambda: set(browser.text("td .badge").split()) == {"running"}, "both connectors")
-        self.assertEqual(browser.text("h2 .badge").split(), ["postgres"] * 2)
-        self.assertRegex(browser.text("td.number"), r"(?m)^[\d.]+ k?B$")
+        self.assertEqual(browser.text("h2 .badge"), "sink postgres\nsource postgres")
+        browser.wait(lambda: re.search(r"(?m)^[\d.]+ [kM]?B$", browser.text("td.number")), "the source's lag")
 
         self.spawn("sql", "INSERT INTO totals SELECT shop, sum(amount) AS total FROM sales GROUP BY shop")
         server.sql("postgres", f"INSERT INTO sales VALUES (2, '{MARKUP}', -1)")

@@ -68,7 +68,7 @@ class Views(StatusWorld):
         browser.see("a lag of 1 record,", ".views")
         self.assertIn(included, browser.text(".views"))
         browser.click("Show its rows")
-        browser.see("Porto\t6", ".result tr")
+        browser.wait(lambda: browser.text(".result td").split() == ["Porto", "6"], "the rows")
 
     def test_skipped_rows_and_absent_workers_are_named(self):
         self.sell(2, "12,50")
