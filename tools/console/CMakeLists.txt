@@ -42,11 +42,16 @@ pessoa_library(pessoa_console_api PRECOMPILED pessoa_cli_headers
     api/record_filter.cpp
     api/record_output.cpp
     api/record_scan.cpp
+    api/record_stream.cpp
+    api/request_receipt.cpp
     api/router.cpp
     api/sample_load.cpp
     api/session_routes.cpp
     api/sessions.cpp
     api/subject_routes.cpp
+    api/subscriptions.cpp
+    api/topic_cursor.cpp
+    api/topic_feed.cpp
     api/topic_routes.cpp
     api/usage_routes.cpp
     api/status_routes.cpp

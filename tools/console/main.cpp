@@ -1,8 +1,10 @@
 // The program behind `pessoa console` and `pessoa registry`. docs/console.md, docs/reference/registry.md
 #include "schema/base/units.hpp"
 #include "schema/exposure.hpp"
+#include "schema/seams/process_posix.hpp"
 #include "schema/topic_config.hpp"
 #include "services/program/interrupt.hpp"
+#include "services/program/log_flag.hpp"
 #include "services/program/served_tls.hpp"
 #include "services/schemas/schema_options.hpp"
 #include "tools/console/api/dev_commands.hpp"
@@ -22,7 +24,7 @@ namespace pessoa::console {
 
 namespace {
 
-constexpr size_t connections_max = 256, thread_stack_bytes = 8U << 20U;
+constexpr size_t thread_stack_bytes = 8U << 20U;
 
 struct service_description {
   service kind;
@@ -135,8 +137,14 @@ result<int> serve(program::console& term, const console_options& o) {
   const auto handlers = with_probes(make_handlers(term, o, *sessions, is_local), probe);
   workers threads{o.served.workers_max};
   const auto protocol = make_http_protocol(handlers, threads);
+  // The connections to the nodes need descriptors too.
+  const auto descriptors = raise_descriptor_limit();
+  const auto connections = o.served.kind == service::registry
+                               ? connections_max
+                               : std::clamp<size_t>(descriptors - std::min<uint64_t>(descriptors, 1024),
+                                                    connections_max, subscriptions_max + 4 * connections_max);
   const auto listener = node::stream_listener::start(
-      socket, {loop}, protocol, {.connections = {connections_max, connections_max}, .security = {tls}});
+      socket, {loop}, protocol, {.connections = {connections, connections}, .security = {tls}});
   // The console's pages say that the cluster is down, so it is of use at once.
   const auto is_ready = o.served.kind == service::registry
                             ? rest::await_cluster(term, *sessions, *loop, signals)
@@ -174,6 +182,7 @@ void add_options(program::command app, program::invocation& inv, const service_d
         "URL[,URL...] of pages that may use the API, such as https://shop.example.com (none)");
   program::add_served_tls(app, o->tls, "Serve beyond loopback without login or without TLS");
   if (served.kind == service::console) schemas::add_registry_options(app, o->other_registry);
+  program::add_log_format(app, inv.term);
   program::add_connection(app, o->connection);
   app.footer("On a secured cluster everyone logs in as one of its users. The secret or the client settings "
              "only supply the "

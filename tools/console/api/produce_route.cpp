@@ -1,4 +1,5 @@
 // POST topics/T/records and topics/T/keys/K. The whole body is checked before the first record is sent.
+#include "client/worker/remedy.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/json_io.hpp"
 #include "schema/base/text.hpp"
@@ -11,7 +12,8 @@
 #include "services/reports/mirror_status.hpp"
 #include "services/schemas/schema_options.hpp"
 #include "tools/console/api/key_routes.hpp"
-#include "tools/console/api/routes.hpp"
+#include "tools/console/api/request_receipt.hpp"
+#include "tools/console/http/preconditions.hpp"
 
 #include <latch>
 #include <ranges>
@@ -154,7 +156,8 @@ client::result<warning_list> for_each_posted_record(const request& from, const l
     PESSOA_TRY(auto next, input.next());
     if (!next) return input.take_warnings();
     if (input.count() > posted_records_max)
-      return {ec::message_too_large, "the body has more than 100,000 records: send several requests"};
+      return client::with_remedy(ec::message_too_large, "the body has more than 100,000 records",
+                                 "send several requests");
     add_trace(from, settings, *next);
     if (const auto taken = take(*next); !taken) {
       auto why = taken.error();
@@ -221,14 +224,18 @@ private:
 };
 
 // A producer of its own, in an open transaction.
-client::result<client::producer> begin_atomic_write(const client::cluster& cluster) {
+client::result<client::producer> begin_atomic_write(const client::cluster& cluster,
+                                                    const std::optional<request_receipt>& receipt) {
   auto settings = cluster.settings();
-  settings.set("transactional.id", joined("pessoa-produce-", make_system_random()->next())).value();
+  settings
+      .set("transactional.id",
+           "pessoa-produce-" + (receipt ? receipt->key() : std::to_string(make_system_random()->next())))
+      .value();
   auto producer = client::producer::create(cluster, settings);
   if (!producer && producer.error().code == ec::denied) {
     auto why = producer.error();
-    why.hint =
-        "ask for the right to write with the transactional ids pessoa-produce-*, or write without atomic";
+    why.hint = "ask for the right to write with the transactional ids pessoa-produce-*, or write without "
+               "atomic and Idempotency-Key";
     return why;
   }
   if (producer) PESSOA_CHECK(producer->begin_transaction());
@@ -240,8 +247,12 @@ client::result<void> end_atomic_write(client::producer& producer,
   const auto committed = failure ? client::result<void>{*failure} : producer.commit_transaction();
   if (committed) return {};
   auto why = committed.error();
-  if (!failure && why.in_doubt()) {
-    why.hint = "all records are stored or none; look for them before you send them again";
+  if (why.code == ec::producer_fenced) {
+    why = client::with_remedy(ec::overloaded,
+                              "a request with the same Idempotency-Key has overtaken this one", "repeat it");
+  } else if (!failure && why.in_doubt()) {
+    why.hint = "all records are stored or none; without an Idempotency-Key, look for them before you send "
+               "them again";
   } else {
     why.message += "; no record was stored";
     (void)producer.abort_transaction(); // or else its timeout does that
@@ -271,7 +282,13 @@ reply produce_records(const call& c) {
   if (count == 0)
     return {ec::invalid_argument, R"(the body has no record, such as {"key":"42","value":"paid"})"};
 
-  PESSOA_TRY(auto producer, is_atomic ? begin_atomic_write(c.caller->cluster) : c.caller->producer());
+  PESSOA_TRY(const auto receipt, request_receipt::of(c, topic));
+  PESSOA_TRY(auto producer,
+             is_atomic || receipt ? begin_atomic_write(c.caller->cluster, receipt) : c.caller->producer());
+  if (receipt) {
+    PESSOA_TRY(auto earlier, receipt->find_answer());
+    if (earlier) return std::move(*earlier);
+  }
   const auto report = std::make_shared<delivery_report>(count);
   load::record_loader sender{settings, c.caller->cluster, topic, encoders};
   size_t next = 0;
@@ -289,12 +306,19 @@ reply produce_records(const call& c) {
     return {};
   };
   PESSOA_CHECK(for_each_posted_record(c.http, settings, send));
-  const auto& failure = report->wait();
-  if (is_atomic) PESSOA_CHECK(end_atomic_write(producer, failure));
-  return report->to_response(warnings);
+  auto failure = report->wait();
+  auto answer = report->to_response(warnings);
+  if (receipt && !failure)
+    if (const auto stored = receipt->store(producer, answer, count); !stored) failure = stored.error();
+  if (is_atomic || receipt) PESSOA_CHECK(end_atomic_write(producer, failure));
+  return answer;
 }
 
 reply append_records(const call& c) {
+  if (c.http.headers.contains("idempotency-key") && !preconditions::are_in(c.http))
+    return error_response(
+        400, ec::invalid_argument, "this route keeps no Idempotency-Key",
+        "add If-Match or If-None-Match, which make a repeat harmless, or post to topics/T/records?key=K");
   PESSOA_TRY(auto settings, parse_load_settings(c.http));
   settings.key = c.names[1];
   PESSOA_TRY(const auto encoders, find_encoders(c));

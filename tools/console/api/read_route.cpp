@@ -3,11 +3,8 @@
 #include "client/worker/remedy.hpp"
 #include "schema/base/joined.hpp"
 #include "schema/base/json_io.hpp"
-#include "services/formats/json_members.hpp"
-#include "tools/console/api/record_filter.hpp"
-#include "tools/console/api/record_output.hpp"
-#include "tools/console/api/record_scan.hpp"
 #include "tools/console/api/routes.hpp"
+#include "tools/console/api/subscriptions.hpp"
 
 namespace pessoa::console {
 
@@ -18,23 +15,10 @@ using scan_clock = std::chrono::steady_clock;
 // A search returns its cursor after these, so that it holds no worker for long.
 constexpr std::chrono::seconds search_time_max{2};
 constexpr size_t search_bytes_max = 64U << 20U;
-// Both are exceeded by at most one record.
-constexpr size_t page_bytes_max = 1U << 20U, chunk_bytes_max = 64U << 10U;
+// It is exceeded by at most one record.
+constexpr size_t page_bytes_max = 1U << 20U;
 // Proxies refuse a response with large headers.
 constexpr size_t header_bytes_max = 2048;
-// Proxies close a silent stream.
-constexpr std::chrono::seconds heartbeat_interval{15};
-
-struct read_options {
-  record_filter filter;
-  request_decoder decoder;
-  bool keeps_bytes = false; // only the filter sees decoded records
-  std::optional<int64_t> limit;
-  std::optional<size_t> preview_bytes;
-  std::string format;        // "page", "jsonl", "csv" or "events"
-  std::string on_bad_record; // "stop", "skip" or "report"
-  int32_t partitions = 0;    // of the topic, in an export
-};
 
 // A plus sign arrives as a space if it is not encoded. Only the space between a date and its time is meant as one.
 std::string restore_plus_signs(std::string offset) {
@@ -67,7 +51,9 @@ client::result<record_filter> parse_filter(const call& c, const schemas::decodin
       {text_parameter(c.http, "key"), text_parameter(c.http, "contains"), text_parameter(c.http, "header")}};
   PESSOA_TRY(const auto zone, find_time_zone(text_parameter(c.http, "timeZone").value_or("")));
   if (const auto text = text_parameter(c.http, "where")) {
-    PESSOA_TRY(auto condition, record_condition::compile(c.caller->cluster, c.name(), *text, zone, decoding));
+    PESSOA_TRY(auto condition, query::record_condition::compile(
+                                   c.caller->cluster, c.name(), *text,
+                                   {.zone = zone, .wording = remedy_wording::console, .decoding = decoding}));
     filter.where.emplace(std::move(condition));
   }
   return filter;
@@ -98,45 +84,6 @@ client::result<read_options> parse_read_options(const call& c, bool follow) {
   return options;
 }
 
-struct verdict {
-  bool is_returned = false;
-  std::optional<std::string> why_bad = {};
-};
-
-// A part that cannot be decoded is returned with the reason, unless the caller wants to stop. Error: the request ends.
-client::result<verdict> judge_record(read_options& options, const decoded_record& record) {
-  const auto matches = options.filter.matches(record);
-  if (matches && !*matches) return verdict{};
-  const bool stops = options.on_bad_record == "stop";
-  for (const auto* part : {&record.key, &record.value}) {
-    if (!part->failure) continue;
-    const auto& why = *part->failure;
-    if (stops && registry::is_bad_record(why))
-      return client::with_remedy(
-          why.code, record.as_bad_record(*part).message,
-          "add onBadRecord=report or skip to get its bytes, or decode only keys or values");
-    if (stops || (options.on_bad_record == "skip" && registry::is_outage(why))) return why;
-  }
-  if (matches) return verdict{true};
-  auto why_bad = matches.error().message;
-  if (stops)
-    return client::with_remedy(matches.error().code, why_bad,
-                               "change the condition, or add onBadRecord=skip");
-  return verdict{false, std::move(why_bad)};
-}
-
-shown_record to_shown(const decoded_record& record, const read_options& options) {
-  return {options.keeps_bytes ? record.stored : record.readable, record.stored.value.value_or("").size(),
-          options.keeps_bytes ? "" : record.schema_members(), options.partitions};
-}
-
-size_t size_of(const client::received& record) {
-  size_t bytes = record.key.value_or("").size() + record.value.value_or("").size();
-  for (const auto& header : record.headers)
-    bytes += header.key.size() + header.value.value_or("").size();
-  return bytes;
-}
-
 program::json blocked_as_json(const client::admin& admin,
                               const std::vector<reports::blocked_partition>& blocked) {
   auto list = program::json::array();
@@ -152,13 +99,6 @@ program::json blocked_as_json(const client::admin& admin,
                     {"transactions", std::move(ids)}});
   }
   return list;
-}
-
-program::json deleted_as_json(const client::omission& deleted) {
-  return {{"partition", deleted.at.partition},
-          {"startOffset", deleted.missing.start},
-          {"endOffset", deleted.missing.end},
-          {"message", omission_message(deleted)}};
 }
 
 reply read_page(record_scan& scan, read_options& options, const call& c) {
@@ -191,9 +131,9 @@ reply read_page(record_scan& scan, read_options& options, const call& c) {
     append_record_line(body, shown, options.preview_bytes);
     if (large_record_turn) break;
   }
-  program::json progress{{"cursor", scan.cursor()},       {"done", scan.is_done()},
-                         {"scannedRecords", scanned},     {"scannedBytes", scanned_bytes},
-                         {"remaining", scan.remaining()}, {"blocked", blocked}};
+  program::json progress{{"cursor", scan.cursor().text()}, {"done", scan.is_done()},
+                         {"scannedRecords", scanned},      {"scannedBytes", scanned_bytes},
+                         {"remaining", scan.remaining()},  {"blocked", blocked}};
   if (options.filter.where || options.decoder.is_on()) {
     progress["badRecords"] = bad;
     progress["firstBadRecord"] = first_bad;
@@ -220,42 +160,11 @@ reply read_page(record_scan& scan, read_options& options, const call& c) {
   return response{200, std::move(body)};
 }
 
-// A key that was decoded to a string has no quotes in its cell, as with `consume -f csv`.
-void append_table_row(std::string& out, client::received record, bool has_decoded_key) {
-  const bool is_string = has_decoded_key && record.key.value_or("").starts_with('"');
-  const auto key = is_string ? formats::json_text(*record.key) : "";
-  if (is_string) record.key = key;
-  append_csv_row(out, record);
-}
-
-// A large record is written at once, behind what `out` has. False: the caller has gone.
-bool append_streamed(std::string& out, const decoded_record& decoded, const read_options& options,
-                     const record_scan& scan, const body_writer& write) {
-  const auto shown = to_shown(decoded, options);
-  const auto& record = shown.record;
-  if (options.format == "events") out += "id: " + scan.cursor() + "\ndata: ";
-  if (options.format == "csv")
-    append_table_row(out, record, decoded.key.is_json() && !options.keeps_bytes);
-  else if (options.preview_bytes || record.value.value_or("").size() <= chunk_bytes_max)
-    append_record_line(out, shown, options.preview_bytes);
-  else if (!write(std::exchange(out, {})) || !write_record_line(shown, write))
-    return false;
-  if (options.format == "events") out += '\n';
-  return true;
-}
-
-// An object among the records of a stream. CSV has no place for it.
-std::string notice_line(const read_options& options, std::string_view event, const std::string& line) {
-  return options.format == "csv"      ? ""
-         : options.format == "events" ? joined("event: ", event, "\ndata: ", line, '\n')
-                                      : line;
-}
-
-bool stream_records(record_scan& scan, read_options& options, bool follows, const body_writer& write) {
+bool export_records(record_scan& scan, read_options& options, bool follows, const body_writer& write) {
   std::string chunk{options.format == "csv" ? csv_header : ""};
   auto written_at = scan_clock::now();
   const auto fail = [&](const client::error& why) {
-    write(chunk + notice_line(options, "failure", error_response(why).body));
+    write(chunk + failure_line(options, why));
     return false;
   };
   for (int64_t found = 0; !scan.is_done() && found < options.limit.value_or(INT64_MAX);) {
@@ -263,19 +172,14 @@ bool stream_records(record_scan& scan, read_options& options, bool follows, cons
     if (!record) return fail(record.error());
     if (follows)
       for (const auto& each : scan.take_deleted())
-        chunk += notice_line(options, "deleted", program::print({{"deleted", deleted_as_json(each)}}) + '\n');
+        chunk += deleted_line(options, each);
     if (*record != nullptr) {
-      const auto decoded = options.decoder.decode(**record);
-      const auto judged = judge_record(options, decoded);
-      if (!judged) return fail(judged.error());
-      if (const auto& why = judged->why_bad; why && options.on_bad_record == "report")
-        chunk += notice_line(options, "badRecord", program::print({{"badRecord", *why}}) + '\n');
-      if (judged->is_returned && !append_streamed(chunk, decoded, options, scan, write)) return false;
-      found += judged->is_returned ? 1 : 0;
+      const auto is_returned = append_streamed(chunk, **record, options, scan.cursor(), write);
+      if (!is_returned) return fail(is_returned.error());
+      found += *is_returned ? 1 : 0;
     }
     if (scan.has_buffered() && chunk.size() < chunk_bytes_max) continue;
-    if (chunk.empty() && options.format == "events" && scan_clock::now() - written_at > heartbeat_interval)
-      chunk = ":\n\n";
+    if (chunk.empty()) chunk = heartbeat(options, scan_clock::now() - written_at);
     if (!chunk.empty()) written_at = scan_clock::now();
     if (!write(std::exchange(chunk, {}))) return false;
   }
@@ -296,7 +200,7 @@ client::result<std::vector<std::string>> try_export(const call& c, const scan_re
     const auto decoded = options.decoder.decode(*record);
     if (const auto found = filter.text.matches(decoded); !found || !*found) continue;
     ++tried;
-    (void)filter.where->holds(decoded); // the export deals with bad records
+    (void)holds(*filter.where, decoded); // the export deals with bad records
   }
   auto warnings = filter.where->take_warnings();
   std::ranges::move(filter.where->take_notices(), std::back_inserter(warnings));
@@ -318,7 +222,7 @@ std::string warnings_as_header(std::vector<std::string> warnings) {
 // For open transactions, before the response begins. A thread of the server is busy meanwhile.
 constexpr std::chrono::seconds export_wait_max{8};
 
-reply read_records(const call& c) {
+reply read_records(const call& c, subscription_hub& hub) {
   PESSOA_TRY(auto wanted, parse_scan_request(c));
   PESSOA_TRY(auto options, parse_read_options(c, wanted.follow));
   wanted.is_export = options.format != "page";
@@ -348,9 +252,13 @@ reply read_records(const call& c) {
     PESSOA_TRY(auto warnings, try_export(c, wanted));
     if (!warnings.empty()) out.headers["Pessoa-Warnings"] = warnings_as_header(std::move(warnings));
   }
+  if (wanted.follow && scan.cursor().limits.empty()) {
+    PESSOA_TRY(out.feed, hub.subscribe(c.caller, std::move(wanted), std::move(scan), std::move(options)));
+    return out;
+  }
   out.stream = [scan = std::make_shared<record_scan>(std::move(scan)), follows = wanted.follow,
                 options = std::make_shared<read_options>(std::move(options))](const body_writer& write) {
-    return stream_records(*scan, *options, follows, write);
+    return export_records(*scan, *options, follows, write);
   };
   return out;
 }
@@ -361,7 +269,7 @@ void add_read_route(route_table& routes) {
   routes.push_back(
       {"GET",
        "topics/{topic}/records",
-       read_records,
+       [hub = std::make_shared<subscription_hub>()](const call& c) { return read_records(c, *hub); },
        {"offset", "partition", "cursor", "limit", "key", "contains", "header", "where", "timeZone",
         "onBadRecord", "onDeleted", "preview", "follow", "format", "decode", "keepBytes"}});
 }

@@ -1,8 +1,6 @@
 #include "tools/console/api/record_filter.hpp"
 
-#include "client/worker/remedy.hpp"
 #include "services/formats/json_members.hpp"
-#include "services/sql/parser/parser.hpp"
 #include "tools/console/api/json_escapes.hpp"
 
 #include <algorithm>
@@ -62,61 +60,21 @@ result<bool> text_filter::matches(const decoded_record& record) const {
   return undecided == nullptr ? result<bool>{true} : record.as_bad_record(*undecided);
 }
 
-client::result<record_condition> record_condition::compile(const client::cluster& cluster,
-                                                           const std::string& topic, std::string text,
-                                                           const types::time_zone& zone,
-                                                           const schemas::decoding_setup& decoding) {
-  PESSOA_TRY(const auto parsed, sql::parse_condition(std::move(text), topic));
-  PESSOA_TRY(const auto planned,
-             query::plan_query(cluster, parsed,
-                               {.zone = zone, .wording = remedy_wording::console, .decoding = decoding}));
-  if (planned.plan->grouping)
-    return client::with_remedy(ec::invalid_argument, "a condition on one record cannot have an aggregate",
-                               "write a SELECT on the Query page");
-  return record_condition{planned.plan, planned.plan->warnings};
-}
-
-std::vector<std::string> record_condition::take_warnings() {
-  for (auto& each : reader_.take_warnings(true))
-    warnings_.push_back(std::move(each));
-  return std::exchange(warnings_, {});
-}
-
-result<bool> record_condition::holds(const decoded_record& record) {
-  using origin = sql::field::origin;
+result<bool> holds(query::record_condition& condition, const decoded_record& record) {
   if (!record.stored.value) return false;
-  for (const auto& field : plan_->sources.front().fields) {
-    if (record.value.failure && (field.from == origin::member || field.from == origin::value))
-      return record.as_bad_record(record.value);
-    if (record.key.failure && (field.from == origin::key_member || field.from == origin::key))
-      return record.as_bad_record(record.key);
-  }
+  if (record.value.failure && condition.reads_value()) return record.as_bad_record(record.value);
+  if (record.key.failure && condition.reads_key()) return record.as_bad_record(record.key);
   const auto key = unquoted_key(record);
-  if (!key) return evaluate(record.readable);
+  if (!key) return condition.holds(record.readable);
   auto with_plain_key = record.readable;
   with_plain_key.key = *key;
-  return evaluate(with_plain_key);
-}
-
-result<bool> record_condition::evaluate(const client::received& record) {
-  try {
-    return reader_.read(record, row_) && sql::all_hold(plan_->where, reader_.alone(row_));
-  } catch (const sql::data_error& fault) {
-    return error{ec::invalid_record,
-                 sql::describe(plan_->sources.front().topic, {record.partition, record.offset}) + ": "
-                     + fault.what()};
-  }
-}
-
-std::vector<std::string> record_condition::take_notices() {
-  const auto notice = plan_->zone.take_notice(plan_->wording);
-  return notice ? std::vector{*notice} : std::vector<std::string>{};
+  return condition.holds(with_plain_key);
 }
 
 result<bool> record_filter::matches(const decoded_record& record) {
   auto found = text.matches(record);
   if (!found || !*found || !where) return found;
-  return where->holds(record);
+  return holds(*where, record);
 }
 
 } // namespace pessoa::console

@@ -1,8 +1,7 @@
 // Chooses the records of one request: by text, and by an SQL condition.
 #pragma once
 
-#include "services/query/query.hpp"
-#include "services/sql/execution/row_reader.hpp"
+#include "services/query/record_condition.hpp"
 #include "tools/console/api/decoded_record.hpp"
 
 namespace pessoa::console {
@@ -17,34 +16,12 @@ struct text_filter {
   [[nodiscard]] result<bool> matches(const decoded_record& record) const;
 };
 
-class record_condition {
-public:
-  // Errors: those of plan_query().
-  static client::result<record_condition> compile(const client::cluster& cluster, const std::string& topic,
-                                                  std::string text, const types::time_zone& zone,
-                                                  const schemas::decoding_setup& decoding);
-
-  // False for a tombstone. Error: invalid_record, with the record's place.
-  result<bool> holds(const decoded_record& record);
-  // About the topic's description, and members that the records so far lack.
-  std::vector<std::string> take_warnings();
-  // About the time zone.
-  std::vector<std::string> take_notices();
-
-private:
-  record_condition(std::shared_ptr<const sql::plan> plan, std::vector<std::string> warnings)
-      : plan_(std::move(plan)), reader_(*plan_, 0), warnings_(std::move(warnings)) {}
-  result<bool> evaluate(const client::received& record);
-
-  std::shared_ptr<const sql::plan> plan_;
-  sql::row_reader reader_;
-  sql::source_row row_;
-  std::vector<std::string> warnings_;
-};
+// Error: invalid_record, also if a part that it reads could not be decoded.
+result<bool> holds(query::record_condition& condition, const decoded_record& record);
 
 struct record_filter {
   text_filter text;
-  std::optional<record_condition> where = {};
+  std::optional<query::record_condition> where = {};
 
   // The condition sees only records that have the text. Error: invalid_record, for a record that they cannot judge.
   result<bool> matches(const decoded_record& record);

@@ -3,9 +3,7 @@
 #include "client/scan.hpp"
 #include "client/worker/remedy.hpp"
 #include "schema/base/joined.hpp"
-#include "schema/base/text.hpp"
 #include "schema/error_reasons.hpp"
-#include "services/program/values.hpp"
 #include "services/reports/open_transactions.hpp"
 #include "services/reports/partition_choice.hpp"
 #include "services/reports/place_offsets.hpp"
@@ -37,8 +35,11 @@ client::result<record_scan> record_scan::open(const client::cluster& cluster, co
                                                        .compaction = compaction_for(wanted, topic),
                                                        .settings = {}}));
   record_scan scan{std::move(reader), topic};
-  PESSOA_CHECK(wanted.cursor ? scan.parse_cursor(*wanted.cursor, topic.partitions.size())
-                             : scan.locate_range(cluster, topic, wanted));
+  if (wanted.cursor) {
+    PESSOA_TRY(scan.cursor_, topic_cursor::parse(*wanted.cursor, topic.id, topic.partitions.size()));
+  } else {
+    PESSOA_CHECK(scan.locate_range(cluster, topic, wanted));
+  }
   PESSOA_CHECK(scan.start(cluster, wanted));
   return scan;
 }
@@ -59,48 +60,16 @@ client::result<void> record_scan::locate_range(const client::cluster& cluster,
     if (all.size() == 1 && (begins[i] < log.start || begins[i] > log.end))
       return {ec::offset_out_of_range,
               joined(all[i], " holds ", log.start, " to ", log.end, ", not ", begins[i])};
-    auto& each = spans_[all[i].partition];
-    each.position = std::clamp(begins[i], log.start, std::max(log.start, log.end));
-    if (wanted.range.to) each.limit = limits[i];
+    cursor_.set(all[i].partition, std::clamp(begins[i], log.start, std::max(log.start, log.end)));
+    if (wanted.range.to) cursor_.limits[all[i].partition] = limits[i];
   }
+  cursor_.takes_new_partitions = wanted.partitions.empty() && !wanted.range.to;
   return {};
-}
-
-// The topic's id, then POSITION or POSITION_LIMIT for each partition, or nothing; joined with dots.
-std::string record_scan::cursor() const {
-  auto text = topic_id_;
-  int32_t written = 0;
-  for (const auto& [partition, each] : spans_) {
-    text.append(static_cast<size_t>(partition + 1 - std::exchange(written, partition + 1)), '.');
-    text += std::to_string(each.position) + (each.limit ? '_' + std::to_string(*each.limit) : "");
-  }
-  return text;
-}
-
-client::result<void> record_scan::parse_cursor(const std::string& text, size_t partition_count) {
-  const client::error malformed{ec::invalid_argument, "the cursor is not one that this route has returned"};
-  const auto parts = split_at(text, '.');
-  if (parts.size() < 2 || parts.front().size() != topic_id_.size()) return malformed;
-  if (parts.front() != topic_id_)
-    return client::with_remedy(ec::unknown_topic_id,
-                               "the cursor belongs to another topic, or to a deleted one of this name",
-                               "begin again without a cursor");
-  if (parts.size() - 1 > partition_count) return malformed;
-  for (size_t i = 1; i < parts.size(); ++i) {
-    if (parts[i].empty()) continue;
-    const auto numbers = split_at(parts[i], '_');
-    const auto position = program::parse_integer(numbers.front(), 0, INT64_MAX, ""),
-               limit = program::parse_integer(numbers.back(), 0, INT64_MAX, "");
-    if (!position || !limit || numbers.size() > 2) return malformed;
-    spans_[static_cast<int32_t>(i - 1)] = {*position,
-                                           numbers.size() == 2 ? std::optional{*limit} : std::nullopt};
-  }
-  return spans_.empty() ? malformed : client::result<void>{};
 }
 
 std::vector<client::topic_partition> record_scan::partitions() const {
   std::vector<client::topic_partition> all;
-  for (const auto& [partition, each] : spans_)
+  for (const auto partition : cursor_.partitions())
     all.push_back({topic_, partition});
   return all;
 }
@@ -108,18 +77,21 @@ std::vector<client::topic_partition> record_scan::partitions() const {
 client::result<void> record_scan::start(const client::cluster& cluster, const scan_request& wanted) {
   const auto all = partitions();
   PESSOA_TRY(const auto logs, find_readable_logs(cluster, all));
+  const auto limit_of = [this](int32_t partition) {
+    return cursor_.limits.contains(partition) ? cursor_.limits.at(partition) : INT64_MAX;
+  };
   client::partition_ranges ranges;
   for (size_t i = 0; i < all.size(); ++i) {
-    auto& each = spans_[all[i].partition];
+    const auto partition = all[i].partition;
     // The log may have lost records since the cursor was made.
-    if (wanted.follow) each.position = std::min(each.position, logs.ranges[i].end);
-    const auto end = std::min(each.limit.value_or(INT64_MAX), wanted.follow ? INT64_MAX : logs.ranges[i].end);
-    ranges[all[i]] = {each.position, end};
+    if (wanted.follow) cursor_.set(partition, std::min(cursor_.position(partition), logs.ranges[i].end));
+    ranges[all[i]] = {cursor_.position(partition),
+                      std::min(limit_of(partition), wanted.follow ? INT64_MAX : logs.ranges[i].end)};
   }
   // A limit that was given as the end, or as a time, is the last stable offset itself.
   const bool is_limit_exact = wanted.range.to && wanted.range.to->of == formats::place::kind::exact;
   for (auto each : logs.blocked) {
-    const auto limit = spans_[each.at.partition].limit.value_or(INT64_MAX);
+    const auto limit = limit_of(each.at.partition);
     if (limit != each.missing.start || is_limit_exact) each.missing.end = std::min(each.missing.end, limit);
     if (each.missing.start < each.missing.end) blocked_.push_back(std::move(each));
   }
@@ -138,18 +110,18 @@ client::result<const client::received*> record_scan::next() {
     PESSOA_TRY(batch_, std::move(polled));
   }
   const auto* record = has_buffered() ? &batch_[index_++] : nullptr;
-  if (record != nullptr) spans_[record->partition].position = record->offset + 1;
+  if (record != nullptr) cursor_.set(record->partition, record->offset + 1);
   // The cursor also passes offsets without records: markers, and aborted, compacted or deleted records.
-  if (record == nullptr || is_done())
-    for (auto& [partition, each] : spans_)
-      each.position = reader_.position({topic_, partition});
+  if (!has_buffered())
+    for (const auto partition : cursor_.partitions())
+      cursor_.set(partition, reader_.position({topic_, partition}));
   return record;
 }
 
 int64_t record_scan::remaining() const {
   int64_t sum = 0;
-  for (const auto& [partition, each] : spans_)
-    sum += std::max<int64_t>(0, reader_.ranges().at({topic_, partition}).end - each.position);
+  for (const auto partition : cursor_.partitions())
+    sum += std::max<int64_t>(0, reader_.ranges().at({topic_, partition}).end - cursor_.position(partition));
   return sum;
 }
 

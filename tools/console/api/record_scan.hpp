@@ -5,6 +5,7 @@
 #include "pessoa/consumer.hpp"
 #include "services/formats/offset_expression.hpp"
 #include "services/reports/open_transactions.hpp"
+#include "tools/console/api/topic_cursor.hpp"
 
 namespace pessoa::console {
 
@@ -37,26 +38,19 @@ public:
   // The offsets that were deleted before the scan read them, since the last call.
   std::vector<client::omission> take_deleted() { return reader_.take_omissions(); }
   // Behind the last record that next() has returned.
-  [[nodiscard]] std::string cursor() const;
+  [[nodiscard]] const topic_cursor& cursor() const { return cursor_; }
 
 private:
-  struct span {
-    int64_t position = 0;
-    std::optional<int64_t> limit; // the end of the caller's range
-  };
-  using spans = std::map<int32_t, span>;
-
   record_scan(client::scan reader, const client::topic_info& topic)
-      : reader_(std::move(reader)), topic_(topic.name), topic_id_(topic.id) {}
+      : reader_(std::move(reader)), topic_(topic.name), cursor_{topic.id} {}
   client::result<void> locate_range(const client::cluster& cluster, const client::topic_info& topic,
                                     const scan_request& wanted);
-  client::result<void> parse_cursor(const std::string& text, size_t partition_count);
   client::result<void> start(const client::cluster& cluster, const scan_request& wanted);
   [[nodiscard]] std::vector<client::topic_partition> partitions() const;
 
   client::scan reader_;
-  std::string topic_, topic_id_;
-  spans spans_;
+  std::string topic_;
+  topic_cursor cursor_;
   std::vector<reports::blocked_partition> blocked_;
   client::records batch_;
   size_t index_ = 0;

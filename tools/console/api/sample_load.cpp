@@ -23,7 +23,7 @@ class sample_load::run : public std::enable_shared_from_this<run> {
 public:
   run(client::cluster cluster, client::producer producer, record_scan tail)
       : cluster_(std::move(cluster)), producer_(std::move(producer)), tail_(std::move(tail)),
-        first_cursor_(tail_.cursor()) {}
+        first_cursor_(tail_.cursor().text()) {}
 
   void work(const std::stop_token& stop) {
     auto outcome = write_until(stop);

@@ -7,6 +7,8 @@
 
 #include <fmt/format.h>
 
+#include <semaphore>
+
 namespace pessoa::console {
 
 namespace {
@@ -18,12 +20,27 @@ constexpr kj::Duration queue_timeout = 120 * kj::SECONDS; // for room in the bud
 constexpr size_t body_budget_bytes = 16U << 20U, response_budget_bytes = 32U << 20U;
 // Smaller messages need no budget, so stalled callers cannot lock out the others.
 constexpr size_t unbudgeted_bytes_max = 64U << 10U;
+// A connection beyond the limit is refused when none has got its turn for this long.
+constexpr kj::Duration turn_timeout = 2 * kj::SECONDS;
+// Of subscriptions, between their threads and the loop. Other callers wait behind at most these.
+constexpr ptrdiff_t posted_pieces_max = 64;
+
+std::string as_chunk(std::string bytes) {
+  if (bytes.empty()) return bytes;
+  bytes.insert(0, fmt::format("{:x}\r\n", bytes.size()));
+  return std::move(bytes += "\r\n");
+}
+constexpr const char* last_chunk = "0\r\n\r\n";
 
 struct server_state {
   request_handlers handlers;
   workers& threads;
   std::shared_ptr<byte_budget> bodies = byte_budget::make(body_budget_bytes);
   std::shared_ptr<byte_budget> responses = byte_budget::make(response_budget_bytes);
+  std::shared_ptr<byte_budget> turns = byte_budget::make(connections_max);
+  uint64_t turns_given = 0; // only on the loop
+  std::shared_ptr<std::counting_semaphore<>> posted_pieces =
+      std::make_shared<std::counting_semaphore<>>(posted_pieces_max);
 
   void restate_error(response& reply) const {
     if (reply.failure && handlers.restate_error) reply = handlers.restate_error(reply.status, *reply.failure);
@@ -37,6 +54,8 @@ struct output_piece {
   sequel then = sequel::more;
   byte_budget::ticket charge = {};
   std::shared_ptr<std::promise<void>> written = {}; // broken if the connection ends first
+  std::shared_ptr<subscription> feed = {};          // gives the pieces that follow
+  std::shared_ptr<void> feed_charge = {};
 };
 
 // One request, shared by its connection and its worker.
@@ -55,10 +74,27 @@ public:
     auto reply = call_handler();
     std::string{}.swap(request_.body);
     charge_.release();
+    if (reply.feed) return post({.bytes = response_head(reply, false), .feed = reply.feed});
     if (!reply.stream) return send_whole(std::move(reply));
     if (!server_->threads.start_stream([self = shared_from_this(), reply] { self->send_stream(reply); }))
-      send_whole(error_response(503, ec::overloaded, "32 callers follow or export records already",
+      send_whole(error_response(503, ec::overloaded, "32 callers export records already",
                                 "close one of them, or try again later"));
+  }
+
+  // The subscription must not keep the exchange alive.
+  void request_piece(subscription& from) {
+    from.request_piece([weak = weak_from_this()](subscription::piece next) {
+      const auto self = weak.lock();
+      if (!self) return;
+      const auto room = self->server_->posted_pieces;
+      room->acquire();
+      auto bytes = as_chunk(std::move(next.bytes));
+      if (next.then == subscription::piece::sequel::complete) bytes += last_chunk;
+      self->post({.bytes = std::move(bytes),
+                  .then = next.then == subscription::piece::sequel::more ? more : close,
+                  .feed_charge = std::move(next.charge)});
+      self->loop_.post([room] { room->release(); });
+    });
   }
 
 private:
@@ -92,17 +128,14 @@ private:
 
   void send_stream(const response& reply) {
     const auto write_chunk = [this](std::string bytes) {
-      if (bytes.empty()) return !*request_.cancelled;
-      bytes.insert(0, fmt::format("{:x}\r\n", bytes.size()));
-      bytes += "\r\n";
-      return write_and_wait(std::move(bytes));
+      return bytes.empty() ? !*request_.cancelled : write_and_wait(as_chunk(std::move(bytes)));
     };
     bool complete = false;
     try {
       complete = write_and_wait(response_head(reply, false)) && reply.stream(write_chunk);
     } catch (const std::exception&) { // the status is sent already; the missing last chunk tells the caller
     }
-    post({complete ? "0\r\n\r\n" : "", close});
+    post({complete ? last_chunk : "", close});
   }
 
   bool write_and_wait(std::string bytes) {
@@ -135,7 +168,7 @@ public:
   kj::Promise<void> run() override {
     auto closing = kj::newPromiseAndFulfiller<void>();
     closer_ = kj::mv(closing.fulfiller);
-    return next_request().exclusiveJoin(kj::mv(closing.promise));
+    return await_turn().exclusiveJoin(kj::mv(closing.promise));
   }
   void close(error) override { closer_->fulfill(); }
   void check_deadlines() override {
@@ -143,6 +176,32 @@ public:
   }
 
 private:
+  // Thousands of subscribers may come at once, and each needs its turn only briefly.
+  kj::Promise<void> await_turn() {
+    auto admitted = server_->turns->acquire(arrival_.loop, 1).then([this](byte_budget::ticket turn) {
+      turn_ = std::move(turn);
+      ++server_->turns_given;
+      return true;
+    });
+    return admitted.exclusiveJoin(await_standstill()).then([this](bool has_turn) {
+      if (has_turn) {
+        buffer_.resize(read_bytes);
+        return next_request();
+      }
+      parser_.emplace();
+      return answer(error_response(503, ec::overloaded,
+                                   fmt::format("{} connections are open already", connections_max),
+                                   "close one of them, or try again later"),
+                    false);
+    });
+  }
+
+  kj::Promise<bool> await_standstill() {
+    return arrival_.loop.timer().afterDelay(turn_timeout).then([this, before = server_->turns_given] {
+      return server_->turns_given == before ? kj::Promise<bool>{false} : await_standstill();
+    });
+  }
+
   void start_deadline() { deadline_ = arrival_.loop.timer().now() + caller_timeout; }
 
   // False at the end of the stream.
@@ -242,13 +301,26 @@ private:
       const auto done = std::exchange(output_, {});
       if (done.then == output_piece::sequel::close) return finish();
       if (done.then == output_piece::sequel::next_request) return next_request();
+      if (done.feed) feed_ = done.feed;
       if (!std::exchange(streaming_, true)) {
         read_ahead_.reset();
+        if (feed_) give_up_turn();
         read_ahead_ = discard_until_closed().eagerlyEvaluate(nullptr);
       }
-      done.written->set_value();
+      if (feed_)
+        exchange_->request_piece(*feed_);
+      else
+        done.written->set_value();
       return forward_output();
     });
+  }
+
+  // Requires: no read is in progress.
+  void give_up_turn() {
+    turn_.release();
+    parser_.reset();
+    std::string{}.swap(input_);
+    buffer_ = std::vector<char>(discarded_bytes);
   }
 
   // No request follows a stream, so further bytes must not hide the caller's end.
@@ -258,6 +330,7 @@ private:
         .then([this](size_t count) -> kj::Promise<bool> {
           if (count > 0) return discard_until_closed();
           exchange_->cancel();
+          if (feed_) closer_->fulfill();
           return false;
         });
   }
@@ -283,14 +356,18 @@ private:
     exchange_.reset();
   }
 
+  static constexpr size_t read_bytes = 16U << 10U, discarded_bytes = 256;
+
   const std::shared_ptr<server_state> server_;
   node::stream_arrival arrival_;
   kj::AsyncIoStream& stream_;
-  std::array<char, 16U << 10U> buffer_{};
+  byte_budget::ticket turn_;
+  std::vector<char> buffer_;
   std::string input_;
   std::optional<request_parser> parser_;
   byte_budget::ticket body_charge_;
   std::shared_ptr<exchange> exchange_;
+  std::shared_ptr<subscription> feed_;
   output_piece output_;
   bool streaming_ = false;
   std::optional<kj::TimePoint> deadline_;

@@ -10,6 +10,9 @@
 
 namespace pessoa::console {
 
+// Without those that have a subscription. Further ones wait for their turn.
+inline constexpr size_t connections_max = 256;
+
 // `threads` must outlive the listener.
 std::shared_ptr<node::stream_protocol> make_http_protocol(request_handlers handlers, workers& threads);
 

@@ -58,7 +58,8 @@ std::string response_head(const response& of, bool keep_alive) {
   auto out = joined("HTTP/1.1 ", of.status, ' ', reason_phrase(of.status),
                     "\r\nContent-Type: ", of.content_type, "\r\n", safety_headers);
   if (of.status != 204 && of.status != 304)
-    out += of.stream ? "Transfer-Encoding: chunked\r\n" : joined("Content-Length: ", of.body.size(), "\r\n");
+    out += (of.stream || of.feed) ? "Transfer-Encoding: chunked\r\n"
+                                  : joined("Content-Length: ", of.body.size(), "\r\n");
   if (!keep_alive) out += "Connection: close\r\n";
   for (const auto& [name, value] : of.headers)
     out += joined(name, ": ", value, "\r\n");

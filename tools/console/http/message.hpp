@@ -34,6 +34,22 @@ struct request {
 // Blocks until the piece is written. False: the caller has gone.
 using body_writer = std::function<bool(std::string piece)>;
 
+// A body that has no end of its own, and needs no thread while it waits.
+class subscription {
+public:
+  struct piece {
+    enum class sequel : uint8_t { more, complete, incomplete };
+    std::string bytes;
+    sequel then = sequel::more;
+    std::shared_ptr<void> charge = {}; // is held until the bytes are written
+  };
+
+  virtual ~subscription() = default;
+  // Does not block. Calls `deliver` once, on another thread, unless the subscription is destroyed first.
+  virtual void request_piece(std::function<void(piece)> deliver) = 0;
+};
+inline constexpr size_t subscriptions_max = 10'000;
+
 struct error_text {
   std::string message, hint;
 };
@@ -45,7 +61,8 @@ struct response {
   std::map<std::string, std::string> headers = {};
   // Instead of `body`; runs on a thread of its own. If it returns false, the caller sees an incomplete body.
   std::function<bool(const body_writer&)> stream = {};
-  std::optional<error_text> failure = {}; // of an error_response()
+  std::optional<error_text> failure = {};  // of an error_response()
+  std::shared_ptr<subscription> feed = {}; // instead of `body` and `stream`
 };
 
 // With the headers that every response has. A streamed body follows in chunks.

@@ -2,14 +2,18 @@
 
 namespace pessoa::console {
 
-workers::~workers() {
-  const std::lock_guard lock{mutex_};
-  stopping_ = true;
+void workers::stop() {
+  {
+    const std::lock_guard lock{mutex_};
+    stopping_ = true;
+  }
   changed_.notify_all();
+  pool_.clear();
 }
 
 void workers::submit(std::function<void()> job) {
   const std::lock_guard lock{mutex_};
+  if (stopping_) return;
   queue_.push_back(std::move(job));
   if (queue_.size() > idle_count_ && pool_.size() < pool_size_max_) pool_.emplace_back([this] { work(); });
   changed_.notify_one();

@@ -19,8 +19,9 @@ public:
 
   // The pool gets a further thread whenever a job would have to wait.
   explicit workers(size_t pool_size_max) : pool_size_max_(pool_size_max) {}
-  // Drops the jobs that wait, and waits for those that run.
-  ~workers();
+  ~workers() { stop(); }
+  // Waits for the jobs of the pool that run. The others never run, and neither do later ones.
+  void stop();
 
   // The limit of connections bounds the queue: each has at most one job.
   void submit(std::function<void()> job);
@@ -37,7 +38,7 @@ private:
   size_t idle_count_ = 0;
   bool stopping_ = false;
   std::list<std::future<void>> streams_;
-  std::vector<std::jthread> pool_; // ends first: it starts streams
+  std::vector<std::jthread> pool_;
 };
 
 } // namespace pessoa::console
