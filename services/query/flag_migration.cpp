@@ -12,6 +12,7 @@
 #include "services/streams/worker/topic_setup.hpp"
 
 #include <algorithm>
+#include <ranges>
 #include <thread>
 
 namespace pessoa::query {
@@ -35,9 +36,13 @@ std::string key_encoding_in(const std::string& tag) {
   return tag.substr(std::min(tag.size(), tag.find(key_encoding_words)));
 }
 
-bool has_computed_key(const streams::topology_record& record) {
-  return split_definition(record, by_key_name).second.starts_with("key ");
+std::optional<std::string> computed_key_of(const streams::topology_record& record) {
+  constexpr std::string_view label = "key ";
+  const auto tag = split_definition(record, by_key_name).second;
+  return tag.starts_with(label) ? std::optional{tag.substr(label.size())} : std::nullopt;
 }
+
+bool has_computed_key(const streams::topology_record& record) { return computed_key_of(record).has_value(); }
 
 bool has_repartition_of_flags(const streams::topology_record& record) {
   return has_computed_key(record) || split_definition(record, by_key_name).second == "the record's own key";
@@ -132,8 +137,10 @@ private:
     if (!output && output.error().code != ec::unknown_topic) return output.error();
     replaces_results_ = output && client::is_compacted(*output);
     partitions_ = earlier_.names.at(totals_name).partitions;
+    check_inputs();
     PESSOA_CHECK(redefine());
     totals_.emplace(plan_, split_definition(earlier_, totals_name).second);
+    totals_->check_key(computed_key_of(earlier_));
     std::map<entry_place, streams::changelog_entry> entries;
     PESSOA_CHECK(read_state(cluster_, changelog_, say_, [&entries](const client::received& record) {
       const entry_place place{record.partition, record.key.value_or("")};
@@ -148,7 +155,8 @@ private:
     for (const auto& [place, entry] : entries)
       if (place.second != "t") move_entry(place.second, entry);
     move_waiting();
-    check_booleans();
+    if (has_computed_key(earlier_))
+      totals_->check_spellings(stored_keys_ | std::views::values | std::ranges::to<std::vector>());
     for (int32_t partition = 0; partition < partitions_; ++partition)
       offsets_[{repartition_, partition}] = 0;
     const auto created = client::admin{cluster_}.create_topic(
@@ -200,14 +208,14 @@ private:
     return keys;
   }
 
-  // SQLite made 1 and 0 of true and false.
-  void check_booleans() const {
-    const auto& keys = plan_.grouping->keys;
-    if (!keys.empty() && is_untyped(keys.front()) && !stored_keys_.empty()
-        && std::ranges::all_of(stored_keys_,
-                               [](const auto& each) { return each.second == "0" || each.second == "1"; }))
-      throw sql::query_failure{ec::invalid_config, "the stored keys 0 and 1 may be numbers or booleans",
-                               "give the key a type: GROUP BY x::int, or GROUP BY x::boolean::int"};
+  void check_inputs() const {
+    for (const auto& source : plan_.sources)
+      if (!earlier_.stages.empty() && std::ranges::none_of(earlier_.stages, [&source](const auto& stage) {
+            return std::ranges::contains(stage.inputs, source.topic);
+          }))
+        throw sql::query_failure{ec::invalid_config,
+                                 joined(application_.name, " has not read topic ", source.topic),
+                                 "name the topics of --from"};
   }
 
   [[nodiscard]] int32_t partition_of(const std::string& group_key) const {

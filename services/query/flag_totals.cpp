@@ -1,6 +1,7 @@
 #include "services/query/flag_totals.hpp"
 
 #include "schema/base/joined.hpp"
+#include "schema/base/text.hpp"
 #include "services/query/stored_state.hpp"
 #include "services/sql/execution/memory_budget.hpp"
 
@@ -9,6 +10,7 @@
 #include <algorithm>
 #include <bit>
 #include <cstring>
+#include <regex>
 
 namespace pessoa::query {
 
@@ -59,6 +61,20 @@ std::string function_of(const sql::grouping_plan::total& of) {
   return name == "avg" ? "mean" : name;
 }
 
+// Only an expression that names one member can be compared with SQL.
+bool reads_same_member(const std::string& of_flag, const std::string& in_sql) {
+  static const std::regex member{R"(\s*value\s*->>?\s*'(?:\$\.)?(\w+)'\s*)"};
+  std::smatch found;
+  return !std::regex_match(of_flag, found, member)
+         || std::regex_search(in_sql, std::regex{joined("\\b", found.str(1), "\\b"), std::regex::icase});
+}
+
+sql::query_failure other_expression(std::string_view flag, std::string_view was, std::string_view is) {
+  return {ec::invalid_config,
+          joined("the stored groups have ", was, " of ", flag, ", and the statement has ", is),
+          "write a statement that does what its flags did"};
+}
+
 } // namespace
 
 flag_totals::flag_totals(const sql::plan& of, std::string_view columns)
@@ -70,12 +86,51 @@ flag_totals::flag_totals(const sql::plan& of, std::string_view columns)
   for (size_t at = columns.find('='); at != std::string_view::npos; at = columns.find('=', at + 1)) {
     const auto call = columns.substr(at + 1), function = call.substr(0, call.find('('));
     if (!std::ranges::contains(flag_functions, function)) continue;
-    columns_.push_back({std::string{columns.substr(0, at)}, std::string{function}});
-    columns = call.substr(length_of_call(call));
+    const auto length = length_of_call(call);
+    columns_.push_back({std::string{columns.substr(0, at)}, std::string{function},
+                        std::string{call.substr(function.size() + 1, length - function.size() - 2)}});
+    columns = call.substr(length);
     if (!columns.starts_with(", ")) break;
     columns.remove_prefix(2);
     at = 0;
   }
+}
+
+void flag_totals::check_key(const std::optional<std::string>& expression) const {
+  if (grouping_.keys.empty()) {
+    if (expression) return; // a constant; several stored groups are refused
+    throw other_expression("--from", "the key", "no GROUP BY _key");
+  }
+  const auto& text = grouping_.key_texts.front();
+  if (expression ? !reads_same_member(*expression, text) : !text.contains("_key"))
+    throw other_expression(expression ? "--key" : "--from", expression.value_or("the key"),
+                           "GROUP BY " + text);
+}
+
+void flag_totals::check_spellings(const std::vector<std::string>& stored_keys) const {
+  constexpr size_t exact_digits_max = 18;
+  static const std::regex column{R"(\(?"?\w+"?\)?(::text)?|cast\("?\w+"?,? (as )?text\))", std::regex::icase};
+  if (grouping_.keys.empty()) return;
+  const auto& key = grouping_.keys.front();
+  const bool is_as_written =
+      (is_untyped(key) || key.of == sql::type::text) && std::regex_match(grouping_.key_texts.front(), column);
+  bool has_bits = false, has_other_numbers = false;
+  for (const auto& stored : stored_keys) {
+    if (!sql::normal_number(stored)) continue;
+    (stored == "0" || stored == "1" ? has_bits : has_other_numbers) = true;
+    const bool is_long = std::cmp_greater(std::ranges::count_if(stored, isdigit), exact_digits_max);
+    const bool is_rounded = is_long && fmt::format("{:.0f}", std::strtod(stored.c_str(), nullptr)) == stored
+                            && std::abs(std::strtod(stored.c_str(), nullptr)) >= 0x1p63;
+    if (is_rounded || (is_as_written && key.of == sql::type::text && stored.contains('.')))
+      throw sql::query_failure{
+          ec::invalid_config,
+          joined("the stored key ", stored, " may be a number that the records spell otherwise"),
+          "for numbers of up to 18 digits write GROUP BY x::numeric, and for texts GROUP BY x || ''"};
+  }
+  if (is_as_written && has_bits && !has_other_numbers)
+    throw sql::query_failure{ec::invalid_config, "the stored keys 0 and 1 may be numbers or booleans",
+                             "give the key a type: GROUP BY x::int, or GROUP BY x::boolean::int; for texts "
+                             "write GROUP BY x || ''"};
 }
 
 sql::value flag_totals::untyped_key(const std::string& stored) const {
@@ -135,6 +190,12 @@ const std::vector<size_t>& flag_totals::match_columns(const sql::values& keys) {
       throw sql::query_failure{ec::invalid_config,
                                joined("the stored groups have no total for ", grouping_.totals[i].text),
                                "select each aggregate as it is, under the name that its flag has given it"};
+    const auto& text = grouping_.totals[i].text;
+    // An operand such as CASE may have become a FILTER.
+    const bool is_plain = found->operand.empty() || !reads_same_member(found->operand, "");
+    if ((found->operand.empty() && text != "count(*)") || !reads_same_member(found->operand, text)
+        || (is_plain && lower_case(text).contains(") filter")))
+      throw other_expression("--" + found->function, joined(found->function, '(', found->operand, ')'), text);
     matches.push_back(static_cast<size_t>(found - columns_.begin()));
   }
   return matches_.emplace(std::move(matches));

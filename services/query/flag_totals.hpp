@@ -12,6 +12,11 @@ public:
   // `columns` is the tag of the state, such as "n=count(), cents=sum(value->>'cents')". `of` has a grouping, and outlives this.
   flag_totals(const sql::plan& of, std::string_view columns);
 
+  // `expression` is that of --key; none: the flags grouped by the record's key.
+  void check_key(const std::optional<std::string>& expression) const;
+  // SQLite has respelt the numbers and booleans that --key gave it, so these keys may not be those of the next records.
+  void check_spellings(const std::vector<std::string>& stored_keys) const;
+
   // The flags kept a key as bytes, without its type.
   [[nodiscard]] sql::values keys_of(const std::string& stored) const;
   sql::group group_of(sql::values keys, std::string_view state);
@@ -20,7 +25,7 @@ public:
 
 private:
   struct column {
-    std::string name, function;
+    std::string name, function, operand;
   };
 
   [[nodiscard]] sql::value untyped_key(const std::string& stored) const;

@@ -234,6 +234,26 @@ class OtherReaders(ForgetfulTopic):
         self.follow(self.check_finds(sink, MISSED).err, ACCEPTANCE)
         self.assertIn("1 records written", self.catch_up(sink))
 
+    def test_an_acceptance_covers_no_later_loss_in_an_idle_partition(self):
+        def write(partition, number, value):
+            self.put_records("shop.t", {"key": json.dumps({"id": number}), "value": value, "partition": partition})
+
+        def miss_deletion(partition, number):
+            write(partition, number, None)
+            self.await_compaction(number)
+            write(partition, number + 10, "{}")
+
+        sink = {"sink.files": {"type": "file", "topics": ["shop.t"], "directory": self.path("out")}}
+        self.ok("topic", "create", "shop.t", "-p", "2", *FORGETFUL)
+        for partition in 0, 1:
+            write(partition, partition, "{}")
+        self.catch_up(sink)
+        miss_deletion(0, 0)
+        self.follow(self.check_finds(sink, MISSED).err, ACCEPTANCE)
+        self.catch_up(sink)
+        miss_deletion(1, 1)
+        self.check_finds(sink, MISSED)
+
     def test_a_key_in_two_partitions_blocks_a_search_sink(self):
         server = SearchStandIn(self.addCleanup)
         self.ok("topic", "create", "shop.t", "-p", "2", "-c", "cleanup.policy=compact")

@@ -122,11 +122,13 @@ class Api(ConsoleWorld):
                 self.api.open("GET", "topics/orders/records?offset=end&follow=true", headers={"Accept": "text/event-stream"}) as events:
             self.api.call("POST", "topics/orders/records", {"value": "new"})
             self.assertEqual(json.loads(lines.read())["value"], "new")
-            cursor = events.readline().decode().strip().removeprefix("id: ")
+            start, _, cursor = (events.readline().decode().strip().removeprefix("id: ") for _ in range(3))
             self.assertEqual(json.loads(events.readline().removeprefix(b"data: "))["value"], "new")
         self.api.call("POST", "topics/orders/records", {"value": "missed"})
         resumed = self.api.request("GET", "topics/orders/records?offset=start&follow=true&limit=1", headers={"Last-Event-ID": cursor})
         self.assertEqual(resumed.json()["value"], "missed")
+        resumed = self.api.request("GET", "topics/orders/records?offset=end&follow=true&limit=1", headers={"Last-Event-ID": start})
+        self.assertEqual(resumed.json()["value"], "new")
 
     def test_the_last_records_are_counted_as_records(self):
         values = write_history(self, "orders", 2, seeded())

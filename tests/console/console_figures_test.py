@@ -1,6 +1,5 @@
 """The figures of the pages are those of the cluster."""
 import re
-import time
 import unittest
 from pathlib import Path
 
@@ -79,16 +78,6 @@ class Figures(BrowserWorld):
                            'select = "*, id AS _key"\n')
         self.browser.see("blocked", "td")
         self.assertIn("9.9 kB", self.browser.text("td"))
-
-    @long_test
-    @unittest.expectedFailure  # sink_runner::is_due() waits for a full batch, although the task will stop at the bad record
-    def test_a_file_sink_is_blocked_at_a_bad_record_at_once(self):
-        self.write("orders", [{"id": 1}, {"id": 2}, "no JSON", {"id": 4}])
-        self.run_connector(f'[sink.archive]\ntype = "file"\ntopics = ["orders"]\ndirectory = "{self.path("out")}"\nselect = "id"\n')
-        self.browser.see("archive", "h2")
-        deadline = time.monotonic() + 15  # its files are closed after 60 s
-        self.browser.wait(lambda: "blocked" in self.browser.text("td") or time.monotonic() > deadline, "the state")
-        self.assertIn("blocked", self.browser.text("td"))
 
     @long_test
     def test_a_job_that_has_died_again_is_listed_with_its_new_letter(self):

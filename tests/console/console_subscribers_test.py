@@ -143,8 +143,8 @@ class Repeats(ConsoleWorld):
         self.ok("topic", "create", "orders", "-p", "1")
         self.api = self.start_console()
 
-    def post(self, key, value, api=None, route=RECORDS):
-        return (api or self.api).request("POST", route, {"value": value}, {"Idempotency-Key": key})
+    def post(self, key, value, api=None, route=RECORDS, **headers):
+        return (api or self.api).request("POST", route, {"value": value}, {"Idempotency-Key": key, **headers})
 
     def stored(self):
         return self.ok("consume", "orders", "-e").out.decode().split()
@@ -156,11 +156,26 @@ class Repeats(ConsoleWorld):
         self.refused(self.post("a", "cancelled"), 422, "another request")
         self.assertEqual(self.post("b", "paid").status, 200)
         self.assertEqual(self.stored(), ["paid", "paid"])
-        self.refused(self.post("c", "paid", route="topics/orders/keys/k"), 400, "keeps no Idempotency-Key")
+        self.refused(self.post("c", "paid", route="topics/orders/keys/k", **{"If-Match": "*"}), 400, "keeps no Idempotency-Key")
+        self.refused(self.api.request("DELETE", "topics/orders/keys/k", None, {"Idempotency-Key": "c"}), 400, "keeps no Idempotency-Key")
+        self.refused(self.post("a", "paid", **{"Content-Type": "application/octet-stream"}), 422, "another request")
+        self.assertEqual(self.post('"a"', "paid").body, first.body)
+        self.assertEqual(self.ok("consume", "orders*", "-e").out.decode().split(), ["paid", "paid"])
+
+    def test_atomic_writes_share_their_transactional_ids(self):
+        for number in range(70):
+            self.api.call("POST", RECORDS + "?atomic=true", {"value": str(number)})
+        self.post("a", "paid")
+        ids = set(re.findall(r"pessoa-produce-[\w-]+", self.ok("txn", "list").out.decode()))
+        self.assertEqual((len(ids), len(self.stored())), (64 + 1, 71))
+        self.assertEqual(sum(bool(re.fullmatch(r"pessoa-produce-\d{1,4}", each)) for each in ids), 1)
 
     def test_attempts_at_the_same_time_store_once(self):
+        consoles = self.api, self.start_console()
+
         def until_stored(number):
-            return self.until(lambda: (answer := self.post(str(number // 4), f"v{number // 4}")).status == 200 and answer.body)
+            key, api = str(number // 4), consoles[number % 2]
+            return self.until(lambda: (answer := self.post(key, f"v{key}", api)).status == 200 and answer.body)
 
         with ThreadPoolExecutor(4) as pool:
             answers = list(pool.map(until_stored, range(20)))

@@ -220,9 +220,9 @@ class Flags(QueryWorld):
                             "min": min(cents), "max": max(cents), "mean": Decimal(sum(cents)) / len(cents)}) for shop in "ab"]
         return out
 
-    def in_sql(self, name, totals=TOTALS, window=None):
-        return ("sql", "--name", name, *PROMPT, f"""INSERT INTO {name} SELECT shop AS _key, {self.BOUNDS}, {totals}
-                                                    FROM sales GROUP BY shop, {window or self.WINDOWS[name][1]}""")
+    def in_sql(self, name, totals=TOTALS, window=None, key="shop", topic="sales"):
+        return ("sql", "--name", name, *PROMPT, f"""INSERT INTO {name} SELECT {key} AS _key, {self.BOUNDS}, {totals}
+                                                    FROM {topic} GROUP BY {key}, {window or self.WINDOWS[name][1]}""")
 
     def check_windows(self, name):
         expected = self.expected(name, 3600)
@@ -250,22 +250,39 @@ class Flags(QueryWorld):
     def test_windows_of_0_6(self):
         self.check_windows_close_with_all_their_records("0.6")
 
-    def test_records_that_wait_in_the_repartition_count_once(self):
-        def waiting(sale):
-            operands = b"=\0" + 4 * struct.pack("<bq", 1, sale["cents"])
-            return {"key": sale["shop"], "value": {"base64": base64.b64encode(operands).decode()}, "timestamp": sale["at"]}
+    @staticmethod
+    def waiting(sale):
+        operands = b"=\0" + 4 * struct.pack("<bq", 1, sale["cents"])
+        return {"key": sale["shop"], "value": {"base64": base64.b64encode(operands).decode()}, "timestamp": sale["at"]}
 
+    def test_keys_that_sqlite_may_have_respelt_are_refused(self):
         self.open("0.6", "windows")
-        self.put("hopping.by-key.repartition", [waiting(sale) for sale in self.NEW[:4]])
+        for name, stored, keys, reason in (("tumbling", "1", ("shop", "shop::text"), "numbers or booleans"),
+                                           ("hopping", "1.5", ("shop::text",), "spell otherwise"),
+                                           ("sessions", "12345678901234567168", ("shop",), "spell otherwise")):
+            self.put(f"{name}.by-key.repartition", [self.waiting(self.NEW[0] | {"shop": stored})])
+            for key in keys:
+                self.fails(1, reason, *self.in_sql(name, key=key))
+        self.assertIn("goes on in SQL", self.settle("hopping", "hopping", 0, *self.in_sql("hopping", key="shop || ''")))
+
+    def test_records_that_wait_in_the_repartition_count_once(self):
+        self.open("0.6", "windows")
+        self.put("hopping.by-key.repartition", [self.waiting(sale) for sale in self.NEW[:4]])
         self.produce("sales", [*self.NEW[4:], self.LAST])
         self.check_windows("hopping")
 
     def test_a_statement_that_does_not_fit_changes_nothing(self):
         self.open("0.6", "windows")
         self.produce("sales", [*self.NEW, self.LAST])
+        self.stream("other", self.OLD)
         for reason, arguments in (("size 60000 ms", self.in_sql("tumbling", window="tumble(at, '2 minutes')")),
                                   (r"no total for sum\(cents\)", self.in_sql("tumbling", "sum(cents) AS max")),
                                   (r"no total for sum\(cents\)", self.in_sql("tumbling", "2 * sum(cents) AS sum")),
+                                  (r"sum\(value->>'cents'\) of --sum", self.in_sql("tumbling", "sum(at) AS sum")),
+                                  ("of --count", self.in_sql("tumbling", "count(*) FILTER (WHERE cents > 5) AS n")),
+                                  ("of --max", self.in_sql("tumbling", "max(cents) FILTER (WHERE cents > 5) AS max")),
+                                  ("value->>'shop' of --key", self.in_sql("tumbling", key="_key")),
+                                  ("has not read topic other", self.in_sql("tumbling", topic="other")),
                                   ("other operators", ("sql", "--name", "tumbling", "INSERT INTO tumbling SELECT * FROM sales"))):
             self.fails(1, f"(?s){reason}.*streams reset tumbling", *arguments)
         self.check_windows("tumbling")

@@ -65,6 +65,9 @@ class Parts(SqlWorld):
         self.insert(f"INSERT INTO out {select} tumble(at, '1 minute')", "--grace", "0s", "--emit", "updates")
         self.assertEqual(self.await_written("out", 3), [("Porto", {"n": 1}), ("7", {"n": 2}), ("Porto", {"n": 4})])
         self.fails(2, "tumble or hop", "sql", "--grace", "0s", "--emit", "updates", f"INSERT INTO other {select} session(at, '1 minute')")
+        for results in select, select.replace(" AS _key", ""):
+            self.fails(2, "HAVING", "sql", "--grace", "0s", "--emit", "updates",
+                       f"INSERT INTO other {results} tumble(at, '1 minute') HAVING sum(n) > 0")
 
     def test_a_query_of_an_earlier_release_stops_before_its_results_change(self):
         self.stream("orders", ORDERS)
@@ -103,7 +106,7 @@ class Parts(SqlWorld):
 
     def test_the_former_flags_are_refused_with_their_sql(self):
         said = self.fails(2, "SQL has replaced", "streams", "run", "app", "--from", "a", "--mean=m=value->>'x'", "-e").err.decode()
-        self.assertRegex(said, r"(?s)--from: FROM.*-e: a SELECT.*--mean: avg\(x\)")
+        self.assertRegex(said, r"\n +--from: FROM.*\n +-e: a SELECT.*\n +--mean: avg\(x\)")
         self.assertNotIn("--window", said)
 
     def test_no_program_links_sqlite(self):

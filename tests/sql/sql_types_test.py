@@ -181,6 +181,7 @@ class Continuous(Types):
         self.describe("t", p=enum("high", "medium", "low"))
         said = self.await_failure(worker)
         self.assertRegex(said, "(?s)the type or the default of p in t has changed.*--accept-changed-types")
+        self.fails(2, "--accept-changed-types", "sql", statement + " AND _key <> 'z'")
         for count, flags in (3, ["--accept-changed-types"]), (4, []):
             worker = self.insert(statement, *flags)
             self.put("t", [("d", {"p": "low" if count == 3 else "medium"}), ("d", {"p": "medium" if count == 3 else "low"})])

@@ -24,6 +24,10 @@ class Search(StreamWorld):
         self.assertEqual(self.found("shop.orders", "-n", "1", "--where", "id > 7"), ["shop.orders 1"])
         self.assertEqual(self.found("shop.orders", "--latest", "--where", "id = 7"), [])
 
+    def test_a_condition_on_the_key_finds_its_tombstone(self):
+        self.ok("produce", "people", "--create", "-f", "json", stdin=b'{"key":"b","value":"1"}\n{"key":"b","value":null}\n')
+        self.assertEqual(self.found("people", "-e", "--where", "_key = 'b'"), ["people 0", "people 1"])
+
     def test_mistakes_are_errors_and_not_empty_results(self):
         self.fails(2, "has the member idd", "consume", "shop.*", "-e", "--where", "idd = 7")
         self.fails(4, "no topic matches", "consume", "shops.*", "-e")

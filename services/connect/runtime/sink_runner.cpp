@@ -76,7 +76,8 @@ routine<void> sink_runner::copy_records(session& at) {
                : at.at_end && at.from == at.next && (!staging_ || staging_->has_committed()))
       attempts_.succeeded();
     // A sink that was moved to the end is not done before a fetch has told what it has missed.
-    const bool is_checked = at.at_end || at.deletions.read_end(at.next) >= at.next;
+    // Nor is one whose acceptance of missed deletions is still stored, since that would cover later ones too.
+    const bool is_checked = at.at_end || (at.deletions.read_end(at.next) >= at.next && !at.accepts_deletions);
     if (!attempts_.failing() && is_checked) attempts_.status.state = "running";
     if (staging_) show_wait();
     attempts_.status.gauges["lag"] =

@@ -11,7 +11,8 @@ namespace pessoa::connect {
 
 bool matches_topic(std::string_view pattern, std::string_view topic) {
   if (!is_topic_pattern(pattern)) return pattern == topic;
-  if (topic.starts_with("__") || topic.starts_with(state_topic_of(""))) return false;
+  if (topic.starts_with("__") || topic.starts_with(state_topic_of("")) || topic.ends_with("._requests"))
+    return false;
   const auto parts = split_at(pattern, '*');
   if (!topic.starts_with(parts.front())) return false;
   topic.remove_prefix(parts.front().size());

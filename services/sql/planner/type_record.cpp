@@ -186,7 +186,7 @@ client::result<std::shared_ptr<const plan>> check_changes(const earlier_run& ear
                                                           std::shared_ptr<const plan> next) {
   const type_changes changes{*earlier.types, *next};
   if (!changes.stored.empty()) return refuse_change(earlier, *next, changes.stored);
-  if (changes.column.empty() || earlier.had_other_statement || earlier.accepts_changed_types) return next;
+  if (changes.column.empty() || earlier.accepts_changed_types) return next;
   return query_failure{ec::invalid_config,
                        joined("the type or the default of ", changes.column,
                               " has changed, so the results would mix two meanings"),

@@ -19,10 +19,11 @@ client::result<void> consume_filter::add_topic(const std::string& name) {
 }
 
 client::result<bool> consume_filter::passes(const client::received& record) {
-  if (!record.value) return false;
   auto& condition = conditions_.find(record.topic)->second;
+  if (!record.value && condition.reads_value()) return false;
   if (!read_topics_.contains(record.topic)) read_topics_.emplace(record.topic);
-  PESSOA_TRY(const auto readable, decoding_.to_text(record));
+  PESSOA_TRY(auto readable, decoding_.to_text(record));
+  if (!readable.value) readable.value = "{}"; // SQL passes over a tombstone
   const auto holds = condition.holds(readable);
   if (!condition.take_notices().empty()) term_.say("a time without a zone is read as UTC");
   if (holds) return *holds;

@@ -11,6 +11,7 @@
 #include "services/query/schema_watch.hpp"
 #include "services/query/statement_record.hpp"
 #include "services/query/topology.hpp"
+#include "services/sql/planner/operator_plan.hpp"
 #include "services/streams/core/column_tags.hpp"
 #include "services/streams/core/remedies.hpp"
 #include "services/streams/worker/start_failure.hpp"
@@ -369,6 +370,14 @@ client::result<std::string> choose_name(const client::cluster& cluster, const st
       .why;
 }
 
+bool filters_groups(const sql::plan& of) {
+  const auto is_filter = [](const sql::operator_plan& each) {
+    return std::holds_alternative<sql::filter_plan>(each.of);
+  };
+  return !of.grouping.value().having.empty()
+         || (of.tree && std::ranges::any_of(of.tree->behind_groups, is_filter));
+}
+
 bool has_changed_description(const client::cluster& cluster, const query::planned_query& query) {
   return std::ranges::any_of(query.topics, [&cluster](const client::topic_info& before) {
     const auto now = cluster.topic(before.name);
@@ -525,6 +534,10 @@ int run_continuous(const client::cluster& cluster, const query::planned_query& q
                       "pessoa sql");
   if (options.emits_updates && (!has_closing_windows(*query.plan) || query.plan->window()->is_session))
     return term.usage("--emit updates needs tumble or hop", "pessoa sql");
+  if (options.emits_updates && filters_groups(*query.plan))
+    return term.usage(
+        "--emit updates cannot take back a result that stops meeting HAVING: leave one of them out",
+        "pessoa sql");
   if (schemas.encoders.keys && !query.plan->grouping && !query.plan->sets_key)
     return term.usage(
         "--encode-keys needs GROUP BY or AS _key: other results keep the keys of their input records",

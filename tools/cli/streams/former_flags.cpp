@@ -18,6 +18,8 @@ constexpr std::pair<std::string_view, std::string_view> sql_of_flags[] = {
     {"--value", "x AS _value"},
     {"--select", "x AS name"},
     {"--time", "x AS _time, or the time in tumble, hop or session"},
+    {"--time-unit", "to_timestamp(x / 1000.0), or its like"},
+    {"--no-repartition", "nothing"},
     {"--count", "count(*) AS name; without --key also _key AS _key, and GROUP BY _key"},
     {"--sum", "sum(x) AS name"},
     {"--min", "min(x) AS name"},
@@ -29,16 +31,16 @@ constexpr std::pair<std::string_view, std::string_view> sql_of_flags[] = {
     {"--repeated-rows", "WHERE header('again') IS NULL"}};
 
 int refuse_flags(program::console& term, const std::vector<std::string>& words) {
-  std::string remedy =
-      R"(pessoa sql --name APP "INSERT INTO b SELECT * FROM a", which goes on from the application's offsets and state)";
+  const int status = term.refuse(
+      program::exit_usage, "SQL has replaced the flags of pessoa streams run",
+      R"(pessoa sql --name APP "INSERT INTO b SELECT * FROM a", which goes on from the application's offsets and state)");
   for (const auto& [flag, sql] : sql_of_flags)
     if (std::ranges::any_of(
             words, [flag](const std::string& word) { return word.substr(0, word.find('=')) == flag; }))
-      remedy += joined("\n    ", flag, ": ", sql);
-  return term.refuse(program::exit_usage, "SQL has replaced the flags of pessoa streams run",
-                     remedy
-                         + "\n    value->>'a' is a, and key, value and timestamp are _key, _value and _time; "
-                           "CHANGELOG.md has examples");
+      term.say(joined("    ", flag, ": ", sql));
+  term.say("    value->>'a' is a, and key, value and timestamp are _key, _value and _time; CHANGELOG.md has "
+           "examples");
+  return status;
 }
 
 } // namespace

@@ -205,6 +205,11 @@ std::optional<std::optional<int64_t>> find_only_state(const preconditions& wante
 reply write_key(const call& c, const std::string& key, const std::vector<client::record>& records,
                 const std::vector<std::string>& warnings, bool deletes) {
   constexpr int attempts_max = 20;
+  const bool names_state = c.http.header("if-match").contains('"') || c.http.header("if-none-match") == "*";
+  if (c.http.headers.contains("idempotency-key") && !names_state)
+    return error_response(
+        400, ec::invalid_argument, "this route keeps no Idempotency-Key",
+        "add If-Match with the key's ETag, or If-None-Match: *; or post to topics/T/records?key=K");
   PESSOA_TRY(const auto wanted, preconditions::parse(c.http));
   PESSOA_TRY(const auto topic, c.caller->keyed_topic(c.name()));
   const auto tag_of = [&topic](std::optional<int64_t> offset) {

@@ -15,6 +15,7 @@
 #include "tools/console/api/request_receipt.hpp"
 #include "tools/console/http/preconditions.hpp"
 
+#include <atomic>
 #include <latch>
 #include <ranges>
 
@@ -223,14 +224,32 @@ private:
   std::optional<client::error> first_error_;
 };
 
+// Coordinators keep each transactional id for days, so writes take turns with a bounded set. All attempts of a request with an
+// Idempotency-Key have the same id in every console, so a later one fences an earlier one.
+class write_lane {
+public:
+  explicit write_lane(const std::optional<request_receipt>& receipt) {
+    static std::array<std::mutex, 4096> turns;
+    static const auto process = make_system_random()->next();
+    static std::atomic<size_t> unkeyed{0};
+    constexpr size_t unkeyed_lanes = 64, hex_digits = 3;
+    const size_t number =
+        receipt ? std::stoul(receipt->key().substr(0, hex_digits), nullptr, 16) : unkeyed++ % unkeyed_lanes;
+    id_ = receipt ? joined("pessoa-produce-", number) : joined("pessoa-produce-", process, '-', number);
+    turn_ = std::unique_lock{turns.at(number)};
+  }
+
+  [[nodiscard]] const std::string& transactional_id() const { return id_; }
+
+private:
+  std::string id_;
+  std::unique_lock<std::mutex> turn_;
+};
+
 // A producer of its own, in an open transaction.
-client::result<client::producer> begin_atomic_write(const client::cluster& cluster,
-                                                    const std::optional<request_receipt>& receipt) {
+client::result<client::producer> begin_atomic_write(const client::cluster& cluster, const write_lane& lane) {
   auto settings = cluster.settings();
-  settings
-      .set("transactional.id",
-           "pessoa-produce-" + (receipt ? receipt->key() : std::to_string(make_system_random()->next())))
-      .value();
+  settings.set("transactional.id", lane.transactional_id()).value();
   auto producer = client::producer::create(cluster, settings);
   if (!producer && producer.error().code == ec::denied) {
     auto why = producer.error();
@@ -248,8 +267,8 @@ client::result<void> end_atomic_write(client::producer& producer,
   if (committed) return {};
   auto why = committed.error();
   if (why.code == ec::producer_fenced) {
-    why = client::with_remedy(ec::overloaded,
-                              "a request with the same Idempotency-Key has overtaken this one", "repeat it");
+    why = client::with_remedy(ec::overloaded, "a request in another console has overtaken this one",
+                              "repeat it");
   } else if (!failure && why.in_doubt()) {
     why.hint = "all records are stored or none; without an Idempotency-Key, look for them before you send "
                "them again";
@@ -283,8 +302,9 @@ reply produce_records(const call& c) {
     return {ec::invalid_argument, R"(the body has no record, such as {"key":"42","value":"paid"})"};
 
   PESSOA_TRY(const auto receipt, request_receipt::of(c, topic));
-  PESSOA_TRY(auto producer,
-             is_atomic || receipt ? begin_atomic_write(c.caller->cluster, receipt) : c.caller->producer());
+  std::optional<write_lane> lane;
+  if (is_atomic || receipt) lane.emplace(receipt);
+  PESSOA_TRY(auto producer, lane ? begin_atomic_write(c.caller->cluster, *lane) : c.caller->producer());
   if (receipt) {
     PESSOA_TRY(auto earlier, receipt->find_answer());
     if (earlier) return std::move(*earlier);
@@ -310,15 +330,11 @@ reply produce_records(const call& c) {
   auto answer = report->to_response(warnings);
   if (receipt && !failure)
     if (const auto stored = receipt->store(producer, answer, count); !stored) failure = stored.error();
-  if (is_atomic || receipt) PESSOA_CHECK(end_atomic_write(producer, failure));
+  if (lane) PESSOA_CHECK(end_atomic_write(producer, failure));
   return answer;
 }
 
 reply append_records(const call& c) {
-  if (c.http.headers.contains("idempotency-key") && !preconditions::are_in(c.http))
-    return error_response(
-        400, ec::invalid_argument, "this route keeps no Idempotency-Key",
-        "add If-Match or If-None-Match, which make a repeat harmless, or post to topics/T/records?key=K");
   PESSOA_TRY(auto settings, parse_load_settings(c.http));
   settings.key = c.names[1];
   PESSOA_TRY(const auto encoders, find_encoders(c));

@@ -161,7 +161,7 @@ reply read_page(record_scan& scan, read_options& options, const call& c) {
 }
 
 bool export_records(record_scan& scan, read_options& options, bool follows, const body_writer& write) {
-  std::string chunk{options.format == "csv" ? csv_header : ""};
+  auto chunk = stream_head(options, scan.cursor());
   auto written_at = scan_clock::now();
   const auto fail = [&](const client::error& why) {
     write(chunk + failure_line(options, why));
@@ -179,7 +179,7 @@ bool export_records(record_scan& scan, read_options& options, bool follows, cons
       found += *is_returned ? 1 : 0;
     }
     if (scan.has_buffered() && chunk.size() < chunk_bytes_max) continue;
-    if (chunk.empty()) chunk = heartbeat(options, scan_clock::now() - written_at);
+    if (chunk.empty()) chunk = heartbeat(options, scan.cursor(), scan_clock::now() - written_at);
     if (!chunk.empty()) written_at = scan_clock::now();
     if (!write(std::exchange(chunk, {}))) return false;
   }

@@ -95,8 +95,14 @@ std::string failure_line(const read_options& options, const client::error& why) 
   return notice_line(options, "failure", error_response(why).body);
 }
 
-std::string heartbeat(const read_options& options, std::chrono::steady_clock::duration silence) {
-  return options.format == "events" && silence > heartbeat_interval ? ":\n\n" : "";
+std::string stream_head(const read_options& options, const topic_cursor& at) {
+  if (options.format == "csv") return std::string{csv_header};
+  return options.format == "events" ? "id: " + at.text() + "\n\n" : "";
+}
+
+std::string heartbeat(const read_options& options, const topic_cursor& at,
+                      std::chrono::steady_clock::duration silence) {
+  return options.format == "events" && silence > heartbeat_interval ? stream_head(options, at) : "";
 }
 
 } // namespace pessoa::console

@@ -42,6 +42,9 @@ client::result<bool> append_streamed(std::string& out, const client::received& r
 // All three are empty in a format that has no place for them.
 std::string deleted_line(const read_options& options, const client::omission& deleted);
 std::string failure_line(const read_options& options, const client::error& why);
-std::string heartbeat(const read_options& options, std::chrono::steady_clock::duration silence);
+// An event stream begins with its position, for a caller that connects again before the first record.
+std::string stream_head(const read_options& options, const topic_cursor& at);
+std::string heartbeat(const read_options& options, const topic_cursor& at,
+                      std::chrono::steady_clock::duration silence);
 
 } // namespace pessoa::console

@@ -36,11 +36,13 @@ client::result<void> ensure_receipts(const call& c, const std::string& name) {
 client::result<std::optional<request_receipt>> request_receipt::of(const call& c,
                                                                    const client::topic_info& topic) {
   if (!c.http.headers.contains("idempotency-key")) return std::optional<request_receipt>{};
-  const auto given = c.http.header("idempotency-key");
+  std::string given{c.http.header("idempotency-key")};
+  if (given.size() >= 2 && given.starts_with('"') && given.ends_with('"'))
+    given = given.substr(1, given.size() - 2);
   if (given.empty()) return {ec::invalid_argument, "Idempotency-Key is empty"};
   const auto name = topic.name + "._requests";
   PESSOA_CHECK(ensure_receipts(c, name));
-  auto content = hex_digest(c.http.body);
+  auto content = joined(hex_digest(c.http.body), c.http.header("content-type"), '\n');
   for (const auto& [parameter, value] : c.http.query)
     content += joined(parameter, '=', value.size(), ':', value);
   return std::optional{request_receipt{

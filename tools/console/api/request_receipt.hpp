@@ -25,7 +25,7 @@ private:
 
   std::shared_ptr<session> caller_;
   std::string topic_, key_;
-  std::string content_; // a digest of the parameters and the body
+  std::string content_; // a digest of the parameters, the body and its type
 };
 
 } // namespace pessoa::console

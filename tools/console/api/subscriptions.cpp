@@ -10,7 +10,7 @@ namespace {
 using node::byte_budget;
 using turn_clock = std::chrono::steady_clock;
 
-constexpr size_t feeds_max = 64;
+constexpr std::ptrdiff_t feeds_max = 64, user_feeds_max = 32;
 constexpr size_t kept_scans_max = 32; // other subscribers open one for each turn
 constexpr size_t piece_budget_bytes = 32U << 20U, unbudgeted_piece_bytes = 8U << 10U;
 constexpr size_t escaped_bytes_max = 6; // of one byte in JSON
@@ -27,7 +27,7 @@ public:
       : hub_(hub), caller_(std::move(caller)), feed_(std::move(feed)), wanted_(std::move(wanted)),
         options_(std::move(options)), admission_(std::move(admission)), cursor_(scan.cursor()),
         scan_(std::make_unique<record_scan>(std::move(scan))) {
-    if (options_.format == "csv") piece_.bytes = csv_header;
+    piece_.bytes = stream_head(options_, cursor_);
     keep_scan();
   }
 
@@ -162,7 +162,7 @@ private:
     } else if (has_reached_limit()) {
       piece_.then = piece::sequel::complete;
     } else if (piece_.bytes.empty()) {
-      piece_.bytes = heartbeat(options_, turn_clock::now() - written_at_);
+      piece_.bytes = heartbeat(options_, cursor_, turn_clock::now() - written_at_);
     }
     if (piece_.bytes.size() > unbudgeted_piece_bytes)
       piece_.charge = std::make_shared<byte_budget::ticket>(hub_.pieces_->take(piece_.bytes.size()));
@@ -224,9 +224,14 @@ subscription_hub::find_feed(const std::shared_ptr<session>& caller, const std::s
   const std::lock_guard lock{mutex_};
   const feed_name name{caller.get(), topic_id};
   if (const auto found = feeds_.find(name); found != feeds_.end()) return found->second;
-  if (feeds_.size() >= feeds_max)
+  const auto is_own = [&caller](const auto& each) { return each.first.first->user == caller->user; };
+  if (!caller->user.empty() && std::ranges::count_if(feeds_, is_own) >= user_feeds_max)
     return client::with_remedy(ec::overloaded,
-                               joined("callers follow ", feeds_max, " topics already, counted for each user"),
+                               joined("this user follows ", user_feeds_max, " topics already"),
+                               "close the streams of one, or use a further console");
+  if (std::ssize(feeds_) >= feeds_max)
+    return client::with_remedy(ec::overloaded,
+                               joined("the callers of this console follow ", feeds_max, " topics already"),
                                "close the streams of one, or use a further console");
   std::erase_if(feed_threads_, [](const auto& each) {
     return each.wait_for(std::chrono::seconds{0}) == std::future_status::ready;
