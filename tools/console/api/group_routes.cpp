@@ -49,7 +49,7 @@ reply delete_offsets(const call& c) {
   return outcome_of_change(c.admin().delete_group_offsets(c.name(), *topic), {{"deleted", *topic}});
 }
 
-// What a reset starts from.
+// The state that a reset starts from.
 client::result<program::json> facts_of_reset(const call& c, const std::string& to,
                                              const reports::seek_plan& plan) {
   auto facts = program::json::array({c.name(), to});
