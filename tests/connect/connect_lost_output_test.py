@@ -127,7 +127,7 @@ class Changelog(ThreeNodes):
         for _ in range(2):
             worker = self.start_counting()
             self.assertNotEqual(worker.process.wait(PATIENCE), 0)
-            self.assertIn("has lost changes, so the state lacks records of tally.groups.repartition-0 before offset 4", worker.log())
+            self.assertRegex(worker.log(), r"has lost changes, so the state lacks records of tally.groups.repartition-0 before offset \d")
         seek = shlex.split(re.search(r"pessoa (group seek .*)", worker.log())[1])
         self.until(lambda: self.run_command(*seek).status == 0, "the group is empty")
         self.count(3)

@@ -410,7 +410,7 @@ class OnPostgres(SinkWorld):
                                 ({"table": "{tabel}"}, "table must be a name as in SQL"),
                                 ({"table": '"open'}, "must be a name"), ({"table": "a..b"}, "must be a name"),
                                 ({"table": "x" * 60 + "{topic}"}, "more than 63 bytes"), ({"source": "a.b"}, "source must be the NAME"),
-                                ({"source": "shop", "value": "value"}, "value cannot be combined")):
+                                ({"source": "shop", "value": "value"}, "value is replaced by SQL")):
             self.fails(2, cause, "connect", "check", self.config(self.sink(**settings)))
 
     def test_create_makes_schemas_and_tables_and_pastes_no_text(self):

@@ -196,13 +196,22 @@ class Rules(SqlWorld):
         self.begin_under("0.4", *query)
         self.assertEqual(self.later_result(record, *query), ([3, "2026-01-05T11:00:00+01:00"], True))
 
-    def test_a_query_of_an_earlier_release_has_no_sample_and_keeps_its_unknown_names(self):
-        self.stream("t", [{"a": "5", "b": "5", "gone": 1}])
-        statement = "INSERT INTO out SELECT a, a = b AS same, gone FROM t"
+    def test_a_query_of_an_earlier_release_has_no_sample(self):
+        self.stream("t", [{"a": "5", "b": "5"}])
+        statement = "INSERT INTO out SELECT a, a = b AS same FROM t"
+        self.begin_under("0.5", statement)
+        self.assertEqual(self.later_result({"a": "5.00", "b": "5"}, statement)[0], ["5.00", False])
+        self.assertEqual(self.later_result({"a": "", "b": "5"}, statement)[0], ["", False])
+
+    def test_a_query_of_an_earlier_release_gets_a_check_of_its_names(self):
+        self.stream("t", [{"a": 1, "gone": 1}])
+        statement = "INSERT INTO out SELECT a, gone FROM t"
         self.begin_under("0.5", statement)
         self.ok("topic", "truncate", "t", "--yes")
-        self.assertEqual(self.later_result({"a": "5.00", "b": "5"}, statement)[0], ["5.00", False, None])
-        self.assertEqual(self.later_result({"a": "", "b": "5"}, statement)[0], ["", False, None])
+        self.produce("t", [{"a": 2}])
+        self.assertIn("no record of t has the member gone", self.run_command("sql", statement).err.decode())
+        self.insert(statement + " WHERE gone IS NULL OR gone > 0")
+        self.assertEqual(self.await_written("out", 2)[-1][1], {"a": 2, "gone": None})
 
     def test_a_query_of_a_later_release_is_refused(self):
         self.stream("t", [{"n": 1}])

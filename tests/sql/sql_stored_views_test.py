@@ -275,10 +275,11 @@ class Outputs(ViewWorld):
         self.produce("sales", [{"shop": "a", "n": 1}])
         self.ok("topic", "create", "totals", "-c", "retention.ms=1d")
         self.put("totals", [("stale", {"n": 9})])
+        view = SUMS.replace("sum(n)", "sum(DISTINCT n)")  # a plain sum of a stream is no view
         for _ in range(3):
-            refused = self.fails(1, "pessoa topic", "sql", SUMS).err.decode()
+            refused = self.fails(1, "pessoa topic", "sql", view).err.decode()
             self.ok(*re.search("pessoa (topic (alter|owner) [^;\n]*)", refused)[1].split())
-        self.insert(SUMS)
+        self.insert(view)
         self.await_results("totals", {"a": {"n": 1}})
 
 
