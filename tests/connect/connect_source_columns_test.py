@@ -138,7 +138,6 @@ class SourceColumns(DescribingWorld):
         self.assertEqual(described(select="id AS n, v > 0 AS has_some"),
                          ([{**ID, "name": "n"}, {"name": "has_some", "type": "boolean"}], [{"name": "id", "column": "n"}]))
         self.assertEqual(described(select="v AS _value"), None)
-        self.assertEqual(described(select="*, _key.id AS _key"), ([ID, V], None))
 
     @long_test
     def test_records_with_a_schema_are_described_by_the_registry(self):

@@ -155,13 +155,23 @@ std::string find_change(const type_uses& before, const type_uses& now) {
   return {};
 }
 
+// A column that a description has lost has its own check, with a better remedy.
+type_uses present_columns(const type_record& of) {
+  auto out = of.columns;
+  for (const auto& topic : of.typed_topics)
+    std::erase_if(out, [&topic](const auto& each) {
+      return each.second.form.empty() && each.first.ends_with(" in " + topic);
+    });
+  return out;
+}
+
 struct type_changes {
   std::string stored, column; // the latter only where earlier records have left their share in the state
 
   type_changes(const type_record& before, const plan& next) : type_changes(before, type_record::of(next)) {}
   type_changes(const type_record& before, const type_record& now)
       : stored(find_change(before.stored, now.stored)),
-        column(now.stored.empty() ? "" : find_change(before.columns, now.columns)) {}
+        column(now.stored.empty() ? "" : find_change(before.columns, present_columns(now))) {}
 
   [[nodiscard]] bool any() const { return !stored.empty() || !column.empty(); }
 };

@@ -32,7 +32,7 @@ constexpr std::pair<std::string_view, std::string_view> sql_of_flags[] = {
 
 int refuse_flags(program::console& term, const std::vector<std::string>& words) {
   const int status = term.refuse(
-      program::exit_usage, "SQL has replaced the flags of pessoa streams run",
+      program::exit_usage, "SQL has replaced the flags of streams run",
       R"(pessoa sql --name APP "INSERT INTO b SELECT * FROM a", which goes on from the application's offsets and state)");
   for (const auto& [flag, sql] : sql_of_flags)
     if (std::ranges::any_of(
