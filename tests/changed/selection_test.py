@@ -41,7 +41,7 @@ class Selection(unittest.TestCase):
                    ["chaos: kill", "console.login", "sql.select"],
                    builds=["pessoa-connect", "tests/connect/test_connect", "tests/programs/pessoa+connect/pessoa"],
                    leaves=["tests/actors/test_actors", "tests/simulations/plain_sim"])
-        self.check("services/sql/evaluator/casts.cpp", ["sql.select", "console.query", "connect.files"], ["system.topic"],
+        self.check("services/sql/evaluator/casts.cpp", ["sql.select", "console.query", "connect.files", "system.topic"], ["chaos: judge"],
                    builds=["pessoa-streams", "pessoa-console"])
         self.check("tools/console/api/router.cpp", ["console.api", "registry.rest"], ["sql.select", "connect.files"])
 

@@ -85,6 +85,7 @@ class Writers(RackWorld):
         producer = self.producer(self.east)
         for _ in range(3):
             self.assertNotIn("murmur2", self.write(producer, "table", key=b"a").str())
+        self.until(lambda: "partitioner=murmur2_random" in self.west.errors(), "the node has written its log")
         self.assertEqual(self.west.errors().count("partitioner=murmur2_random"), 1)
         self.assertRegex(self.ok("status", "--all").out.decode(), r"(?s)topic table.*partitioner=murmur2_random")
         self.ok("topic", "delete", "table", "--yes")
