@@ -16,6 +16,10 @@ constexpr size_t write_pieces_max = 64;
 
 kj::Duration to_kj(duration d) { return d.count() * kj::NANOSECONDS; }
 
+instant time_of(io_loop& loop) {
+  return instant{duration{(loop.timer().now() - kj::origin<kj::TimePoint>()) / kj::NANOSECONDS}};
+}
+
 timed_request timed_as(int16_t key) {
   using enum kafka::api_key;
   switch (static_cast<kafka::api_key>(key)) {
@@ -133,7 +137,7 @@ bool kafka_connection::serve(kafka_frame frame) {
                                std::make_shared<byte_budget::ticket>(std::move(frame.ticket))};
   auto& t = *turns_.emplace_back(std::make_shared<turn>(this, *std::exchange(next_kind_, std::nullopt)));
   t.timed_as = next_timed_as_;
-  t.read_at = caller_->to->time().now();
+  t.read_at = time_of(loop_);
   order_.begin(t.kind);
   traffic_.unanswered.fetch_add(1, std::memory_order_relaxed);
   if (service_.serve_directly(caller_, request, turns_.back())) {
@@ -169,7 +173,7 @@ void kafka_connection::answered(turn& of, kafka::answer answer) {
     unsent_->bytes.fetch_add(answer.message->size, std::memory_order_relaxed);
   }
   of.answer = std::move(answer);
-  options_.times->add(of.timed_as, caller_->to->time().now() - of.read_at);
+  options_.times->add(of.timed_as, time_of(loop_) - of.read_at);
   order_.end(of.kind);
   wake_reader();
 }
